@@ -3,7 +3,6 @@
 package hardcap
 
 import (
-	"cmp"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -13,14 +12,18 @@ import (
 	"assent.dev/assent/operator/internal/model/workload"
 )
 
-// MaxUnavailable is how many pods of the set may be down at once. A percentage refers to the wanted indices that have been
-// available once: a share of pods that are still to come could be all pods that serve. For served see EverAvailable.
-// Resting is the number of available pods in blocks that wanted leaves out.
-func MaxUnavailable(set *v1alpha1.LiStatefulSet, wanted []int32, resting int, served func(index int32) bool) int32 {
+// MaxUnavailable returns how many pods of the set may be down at once. A percentage refers to the wanted indices that have been
+// available once, or to all wanted ones if none has. A share of pods that do not exist yet could otherwise be all pods that serve.
+// idlePods is the number of available pods in the blocks that wanted leaves out. For served see EverAvailable.
+func MaxUnavailable(set *v1alpha1.LiStatefulSet, wanted []int32, idlePods int, served func(index int32) bool) int32 {
 	if set.Spec.MaxUnavailable == nil {
 		return 1
 	}
-	return Of(set.Spec.MaxUnavailable, cmp.Or(resting+len(EverAvailable(set, wanted, served)), len(wanted)))
+	pods := idlePods + len(EverAvailable(set, wanted, served))
+	if pods == 0 {
+		pods = len(wanted)
+	}
+	return Of(set.Spec.MaxUnavailable, pods)
 }
 
 // Of resolves a number, or a percentage of so many pods. The result is rounded up, and at least 1.
@@ -35,7 +38,7 @@ func Of(maxUnavailable *intstr.IntOrString, pods int) int32 {
 // Application gathers the cap of an application from its sets.
 type Application struct{ named, largest int32 }
 
-// With adds a set, whose own cap is that many pods.
+// With returns the application with one more set. own is that set's own cap.
 func (a Application) With(set *v1alpha1.LiStatefulSet, own int32) Application {
 	if m := set.Spec.ApplicationMaxUnavailable; m != nil && (a.named == 0 || *m < a.named) {
 		a.named = *m
@@ -44,7 +47,7 @@ func (a Application) With(set *v1alpha1.LiStatefulSet, own int32) Application {
 	return a
 }
 
-// MaxUnavailable is the smallest that a set names, or else the largest of the sets' own.
+// MaxUnavailable returns the smallest spec.applicationMaxUnavailable of the sets, or else the largest of their own caps.
 func (a Application) MaxUnavailable() int32 {
 	if a.named > 0 {
 		return a.named
@@ -52,27 +55,31 @@ func (a Application) MaxUnavailable() int32 {
 	return max(1, a.largest)
 }
 
-// Served says whether the StatefulPod makes its index count. A guarded one exists only for a Pod that was seen.
+// Served reports whether the StatefulPod's index counts as having been available. A guarded one always does: it exists only for a Pod that was seen.
 func Served(s *v1alpha1.StatefulPod) bool {
 	return s.Status.EverAvailable || !workload.OfPod(s).Creates()
 }
 
-// FoundRunning says whether every wanted index counts, since the set has just taken up pods that another controller creates.
-// A pod that is missing then may have served before. The first status remembers them.
+// FoundRunning reports whether the set has just begun to guard pods that another controller creates. Every wanted index counts as
+// having been available then, because a missing pod may have served before. The first status records those indices.
 func FoundRunning(set *v1alpha1.LiStatefulSet) bool {
 	return set.Status.ObservedGeneration == 0 && !workload.Of(set).Creates()
 }
 
-// EverAvailable keeps the indices that have been available once. The set's status remembers them. It may lag, so served says
-// whether a StatefulPod of the index has Served. If the status cannot be read, every index counts.
+// EverAvailable returns those of the indices that have been available once. It reads them from the set's status. That may lag, so served
+// reports whether a StatefulPod of the index has Served. If the status cannot be parsed, it returns all indices.
 //
-// A guarded workload's pods join unasked, so there an index counts once it has had a Pod.
+// A guarded workload's pods join without an approval, so there an index counts once it has had a Pod.
 func EverAvailable(set *v1alpha1.LiStatefulSet, indices []int32, served func(index int32) bool) []int32 {
 	if FoundRunning(set) {
 		return slices.Clone(indices)
 	}
 	ranges, err := indexrange.Parse(set.Status.EverAvailable)
+	if err != nil {
+		return slices.Clone(indices)
+	}
 	return slices.DeleteFunc(slices.Clone(indices), func(i int32) bool {
-		return err == nil && !served(i) && !slices.ContainsFunc(ranges, func(r indexrange.Range) bool { return r.First <= i && i <= r.Last })
+		hasIndex := func(r indexrange.Range) bool { return r.First <= i && i <= r.Last }
+		return !served(i) && !slices.ContainsFunc(ranges, hasIndex)
 	})
 }

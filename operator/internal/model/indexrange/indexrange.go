@@ -14,7 +14,7 @@ type Range struct {
 	First, Last int32
 }
 
-// Of makes the shortest ascending list of ranges that holds exactly the indices, in any order, doubles allowed.
+// Of returns the shortest ascending list of ranges with exactly these indices. The indices may be in any order, and may repeat.
 func Of(indices []int32) []Range {
 	sorted := slices.Sorted(slices.Values(indices))
 	var ranges []Range
@@ -28,7 +28,7 @@ func Of(indices []int32) []Range {
 	return ranges
 }
 
-// Join is the shortest ascending list of ranges that holds all of these.
+// Join returns the union of the lists, as the shortest ascending list of ranges.
 func Join(lists ...[]Range) []Range {
 	all := slices.Concat(lists...)
 	slices.SortFunc(all, func(a, b Range) int { return cmp.Compare(a.First, b.First) })
@@ -43,18 +43,18 @@ func Join(lists ...[]Range) []Range {
 	return ranges
 }
 
-// Indices lists what the ranges hold.
+// Indices returns every index in the ranges.
 func Indices(ranges []Range) []int32 {
 	var out []int32
 	for _, r := range ranges {
-		for i := int64(r.First); i <= int64(r.Last); i++ { // an int32 would never pass the highest one
+		for i := int64(r.First); i <= int64(r.Last); i++ { // an int32 would overflow at the highest index
 			out = append(out, int32(i))
 		}
 	}
 	return out
 }
 
-// Format writes ranges as "0-2,5"; none is "".
+// Format returns the ranges as "0-2,5", or "" if there are none.
 func Format(ranges []Range) string {
 	parts := make([]string, len(ranges))
 	for i, r := range ranges {
@@ -67,7 +67,7 @@ func Format(ranges []Range) string {
 	return strings.Join(parts, ",")
 }
 
-// Parse reads what Format wrote. It errs on anything else, naming the part.
+// Parse reads what Format wrote. For any other text it returns an error that names the invalid part.
 func Parse(text string) ([]Range, error) {
 	if text == "" {
 		return nil, nil

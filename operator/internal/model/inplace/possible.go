@@ -2,7 +2,7 @@ package inplace
 
 import (
 	"bytes"
-	"cmp"
+
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -17,9 +17,9 @@ import (
 // resizable are the resources that can change on a Pod that exists.
 var resizable = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 
-// Possible says whether a Pod made from one template can become what the other describes without being replaced: only
-// images, cpu and memory of its containers and sidecars differ, besides labels and annotations. If not, why names the
-// first field that stands against it, as a path in the template.
+// Possible reports whether a Pod of one template can be updated to the other without being recreated. Only labels, annotations,
+// and the images, cpu and memory of containers and sidecars may differ. Otherwise why names the first field that prevents it,
+// as a path in the template.
 func Possible(from, to runtime.RawExtension) (ok bool, why string) {
 	var fixed [2]map[string]any
 	var typed [2]corev1.PodTemplateSpec
@@ -31,15 +31,20 @@ func Possible(from, to runtime.RawExtension) (ok bool, why string) {
 			return false, fmt.Sprintf("a template cannot be read: %v", err)
 		}
 		var err error
-		if fields[i], err = unknownfields.Decode(raw, &typed[i]); err != nil {
+		fields[i], err = unknownfields.Decode(raw, &typed[i])
+		if err != nil {
 			return false, fmt.Sprintf("a template cannot be read: %v", err)
 		}
 		dropChangeable(fixed[i])
 	}
-	if path := cmp.Or(difference("", fixed[0], fixed[1]), unknownfields.Difference(fields[0], fields[1])); path != "" {
+	path := firstDifference("", fixed[0], fixed[1])
+	if path == "" {
+		path = unknownfields.Difference(fields[0], fields[1])
+	}
+	if path != "" {
 		return false, path + " differs"
 	}
-	if why := restartsTwice(&typed[0].Spec, &typed[1].Spec, images(&typed[0].Spec, &typed[1].Spec)); why != "" {
+	if why := restartsTwice(&typed[0].Spec, &typed[1].Spec, changedImages(&typed[0].Spec, &typed[1].Spec)); why != "" {
 		return false, why
 	}
 	return resizePossible(&typed[0].Spec, &typed[1].Spec)
@@ -59,7 +64,11 @@ func dropChangeable(template map[string]any) {
 		containers, _ := spec[list].([]any)
 		for _, element := range containers {
 			c, ok := element.(map[string]any)
-			if !ok || list == "initContainers" && c["restartPolicy"] != string(corev1.ContainerRestartPolicyAlways) {
+			if !ok {
+				continue
+			}
+			isSidecar := c["restartPolicy"] == string(corev1.ContainerRestartPolicyAlways)
+			if list == "initContainers" && !isSidecar {
 				continue // an init container has run already
 			}
 			delete(c, "image")
@@ -82,10 +91,10 @@ func dropResizable(container map[string]any) {
 	}
 }
 
-// difference is the path of the first member in which two decoded JSON values differ; empty when there is none. An empty
-// object or list is the same as none.
-func difference(path string, a, b any) string {
-	if empty(a) && empty(b) {
+// firstDifference returns the path of the first member in which two decoded JSON values differ, or "". An empty
+// object or list equals a missing one.
+func firstDifference(path string, a, b any) string {
+	if isEmptyJSON(a) && isEmptyJSON(b) {
 		return ""
 	}
 	switch x := a.(type) {
@@ -96,7 +105,7 @@ func difference(path string, a, b any) string {
 	case []any:
 		if y, ok := b.([]any); ok && len(x) == len(y) {
 			for i := range x {
-				if at := difference(fmt.Sprintf("%s[%s]", path, elementName(x[i], i)), x[i], y[i]); at != "" {
+				if at := firstDifference(fmt.Sprintf("%s[%s]", path, elementName(x[i], i)), x[i], y[i]); at != "" {
 					return at
 				}
 			}
@@ -123,20 +132,20 @@ func memberDifference(path string, a, b map[string]any) string {
 		if path != "" {
 			at = path + "." + k
 		}
-		if found := difference(at, a[k], b[k]); found != "" {
+		if found := firstDifference(at, a[k], b[k]); found != "" {
 			return found
 		}
 	}
 	return ""
 }
 
-func empty(v any) bool {
+func isEmptyJSON(v any) bool {
 	switch v := v.(type) {
 	case nil:
 		return true
 	case map[string]any:
 		for _, member := range v {
-			if !empty(member) {
+			if !isEmptyJSON(member) {
 				return false
 			}
 		}
@@ -147,7 +156,7 @@ func empty(v any) bool {
 	return false
 }
 
-// elementName names a list's element as people do: by its name if it has one.
+// elementName returns the name of a list's element for a path: its field name if it has one, and otherwise its position.
 func elementName(element any, i int) string {
 	if m, ok := element.(map[string]any); ok {
 		if name, ok := m["name"].(string); ok {

@@ -13,8 +13,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Record is what a Pod's containers were before its last change in place, kept on the Pod as JSON. It is written before, or
-// together with, the first thing that changes, so that whoever comes after a crash knows what is half done.
+// Record is the state of a Pod's containers before its last in-place change. It is stored as JSON in an annotation, before or
+// together with the first change, so that the next leader after a crash knows what is half done.
 type Record struct {
 	// Decision under which the change was begun, and when its last step was sent.
 	Decision string      `json:"decision"`
@@ -23,7 +23,7 @@ type Record struct {
 	Containers []Former `json:"containers"`
 }
 
-// Former is what one container was.
+// Former is the state of one container before the change.
 type Former struct {
 	Name string `json:"name"`
 	// Image that the running container was started with, as the spec named it.
@@ -32,11 +32,11 @@ type Former struct {
 	Between []string `json:"between,omitempty"`
 	// Resources, if they change.
 	Resources *corev1.ResourceRequirements `json:"resources,omitempty"`
-	// Running is what the node said of it, if its image changes.
+	// Running is the container's status before the change, if its image changes.
 	Running *Running `json:"running,omitempty"`
 }
 
-// Running names a container that runs, in the words of its runtime.
+// Running identifies a running container, as its runtime reports it.
 type Running struct {
 	ID       string `json:"id,omitempty"`
 	Image    string `json:"image,omitempty"`
@@ -44,9 +44,10 @@ type Running struct {
 	Restarts int32  `json:"restarts,omitempty"`
 }
 
-// noteImage records what the container runs now, before its image changes. The last change may not have reached it.
-func (f *Former) noteImage(pod *corev1.Pod, last *Record, now time.Time) {
-	container, s := containerOf(&pod.Spec, f.Name), statusOf(pod, f.Name)
+// recordImage records what the container runs now, before its image changes. The previous change may not have reached it yet.
+func (f *Former) recordImage(pod *corev1.Pod, last *Record, now time.Time) {
+	container := containerOf(&pod.Spec, f.Name)
+	s := statusOf(pod, f.Name)
 	f.Running = &Running{}
 	if s != nil {
 		f.Running = &Running{ID: s.ContainerID, Image: s.Image, ImageID: s.ImageID, Restarts: s.RestartCount}
@@ -55,9 +56,9 @@ func (f *Former) noteImage(pod *corev1.Pod, last *Record, now time.Time) {
 		return
 	}
 	f.Image = container.Image
-	if earlier := last.unfinished(pod, f.Name, now); earlier != nil {
+	if earlier := last.unfinishedEntry(pod, f.Name, now); earlier != nil {
 		f.Between = slices.Clone(earlier.Between)
-		if earlier.Running.is(s) {
+		if earlier.Running.isSameContainer(s) {
 			f.Image = earlier.Image
 		} else if s != nil {
 			f.Image = cmp.Or(earlier.startedBetween(s, container.Image), f.Image)
@@ -69,17 +70,17 @@ func (f *Former) noteImage(pod *corev1.Pod, last *Record, now time.Time) {
 	}
 }
 
-// unfinished is the container's entry while its node is behind with its image; else nil.
-func (r *Record) unfinished(pod *corev1.Pod, name string, now time.Time) *Former {
-	if f := r.of(name); f != nil {
-		if why, _ := f.behind(pod, r.At.Time, now); why != "" {
+// unfinishedEntry returns the container's entry if its node has not applied the image change yet, and nil otherwise.
+func (r *Record) unfinishedEntry(pod *corev1.Pod, name string, now time.Time) *Former {
+	if f := r.entryOf(name); f != nil {
+		if why, _ := f.pendingImageChange(pod, r.At.Time, now); why != "" {
 			return f
 		}
 	}
 	return nil
 }
 
-// recordOf reads the record; nil when there is none, or one that cannot be read.
+// recordOf returns the Pod's record, or nil if it has none or that cannot be parsed.
 func recordOf(pod *corev1.Pod) *Record {
 	text, ok := pod.Annotations[v1alpha1.AnnotationInPlace]
 	if !ok {
@@ -92,7 +93,7 @@ func recordOf(pod *corev1.Pod) *Record {
 	return r
 }
 
-// Since is when the last change in place was sent; zero when there was none.
+// Since returns when the last in-place change was sent, or the zero time.
 func Since(pod *corev1.Pod) time.Time {
 	if r := recordOf(pod); r != nil {
 		return r.At.Time
@@ -100,13 +101,13 @@ func Since(pod *corev1.Pod) time.Time {
 	return time.Time{}
 }
 
-// Begun says whether a change of the Pod was begun under that decision. Whoever sees it may finish it.
+// Begun reports whether a change of the Pod was begun under that decision. Any leader may finish such a change.
 func Begun(pod *corev1.Pod, decision string) bool {
 	r := recordOf(pod)
 	return r != nil && r.Decision == decision
 }
 
-func (r *Record) write(pod *corev1.Pod) error {
+func (r *Record) writeTo(pod *corev1.Pod) error {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("writing what the containers of pod %s were: %w", pod.Name, err)
@@ -115,7 +116,7 @@ func (r *Record) write(pod *corev1.Pod) error {
 	return nil
 }
 
-func (r *Record) of(name string) *Former {
+func (r *Record) entryOf(name string) *Former {
 	for i := range r.Containers {
 		if r.Containers[i].Name == name {
 			return &r.Containers[i]
@@ -124,7 +125,7 @@ func (r *Record) of(name string) *Former {
 	return nil
 }
 
-// statusOf is what the node says of a container or sidecar; nil when it says nothing.
+// statusOf returns the status of a container or sidecar, or nil.
 func statusOf(pod *corev1.Pod, name string) *corev1.ContainerStatus {
 	for _, list := range [][]corev1.ContainerStatus{pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses} {
 		for i := range list {

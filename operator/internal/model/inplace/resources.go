@@ -7,40 +7,42 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// resizePossible refuses what the API server would: a request or limit that goes away, and a change of the Pod's quality
-// of service.
+// resizePossible returns false and the reason for a resize that the API server would reject: one that removes a request or limit,
+// or changes the Pod's QoS class.
 func resizePossible(from, to *corev1.PodSpec) (bool, string) {
 	for i := range from.Containers {
-		if taken := takenAway(&from.Containers[i], &to.Containers[i]); taken != "" {
+		if taken := removedResource(&from.Containers[i], &to.Containers[i]); taken != "" {
 			return false, "spec.containers" + taken
 		}
 	}
 	for i := range from.InitContainers {
-		if taken := takenAway(&from.InitContainers[i], &to.InitContainers[i]); taken != "" {
+		if taken := removedResource(&from.InitContainers[i], &to.InitContainers[i]); taken != "" {
 			return false, "spec.initContainers" + taken
 		}
 	}
-	if a, b := qualityOf(from), qualityOf(to); a != b {
+	if a, b := qosClassOf(from), qosClassOf(to); a != b {
 		return false, fmt.Sprintf("spec.containers[].resources would change the quality of service from %s to %s", a, b)
 	}
 	return true, ""
 }
 
-// restartsTwice says which container would restart for its resize, and again for its new image; empty when none would.
+// restartsTwice returns a message if a container would restart for its resize, and again for its new image; otherwise "".
 //
 // No request changes both: only the subresource resize changes resources, and it drops all other changes (podResizeStrategy
 // in pkg/registry/core/pod). The kubelet acts on each request, and restarts for a changed request or limit of a resource whose
 // resizePolicy is RestartContainer (computePodResizeAction). So only a new Pod gets both with one restart.
 func restartsTwice(from, to *corev1.PodSpec, newImages []corev1.Container) string {
 	for i := range newImages {
-		old, wanted := containerOf(from, newImages[i].Name), containerOf(to, newImages[i].Name)
+		old := containerOf(from, newImages[i].Name)
+		wanted := containerOf(to, newImages[i].Name)
 		if old == nil || wanted == nil {
 			continue
 		}
-		a, b := effective(&old.Resources), effective(&wanted.Resources)
+		a := effectiveResources(&old.Resources)
+		b := effectiveResources(&wanted.Resources)
 		for _, policy := range wanted.ResizePolicy {
 			r := policy.ResourceName
-			if policy.RestartPolicy == corev1.RestartContainer && (!same(a.Requests, b.Requests, r) || !same(a.Limits, b.Limits, r)) {
+			if policy.RestartPolicy == corev1.RestartContainer && resourceDiffers(&a, &b, r) {
 				return fmt.Sprintf("container %s would restart twice: for its image, and for its %s (resizePolicy)", wanted.Name, r)
 			}
 		}
@@ -48,14 +50,16 @@ func restartsTwice(from, to *corev1.PodSpec, newImages []corev1.Container) strin
 	return ""
 }
 
-func takenAway(from, to *corev1.Container) string {
-	a, b := effective(&from.Resources), effective(&to.Resources)
+// removedResource returns a message if the new container lacks a cpu or memory request or limit of the old one; otherwise "".
+func removedResource(from, to *corev1.Container) string {
+	a := effectiveResources(&from.Resources)
+	b := effectiveResources(&to.Resources)
 	for _, r := range resizable {
 		kind := ""
 		switch {
-		case has(a.Requests, r) && !has(b.Requests, r):
+		case hasAmount(a.Requests, r) && !hasAmount(b.Requests, r):
 			kind = "requests"
-		case has(a.Limits, r) && !has(b.Limits, r):
+		case hasAmount(a.Limits, r) && !hasAmount(b.Limits, r):
 			kind = "limits"
 		default:
 			continue
@@ -65,21 +69,28 @@ func takenAway(from, to *corev1.Container) string {
 	return ""
 }
 
-// resize gives the Pod's containers the cpu and memory that differ between the templates, as admission makes them, and says whether that
-// changes anything. What admission or somebody else set on the Pod, and the templates do not differ in, stays.
-func resize(pod *corev1.Pod, from, to, admitted *corev1.PodSpec) bool {
+// applyResize gives the Pod's containers the admitted values of the cpu and memory that differ between the templates, and reports whether
+// that changed the Pod. A resource that is equal in both templates stays, even if admission or somebody else has changed it on the Pod.
+func applyResize(pod *corev1.Pod, from, to, admitted *corev1.PodSpec) bool {
 	changed := false
 	for _, name := range resizedContainers(from, to) {
-		old, wanted, now, made := containerOf(from, name), containerOf(to, name), containerOf(&pod.Spec, name), containerOf(admitted, name)
+		old := containerOf(from, name)
+		wanted := containerOf(to, name)
+		now := containerOf(&pod.Spec, name)
+		made := containerOf(admitted, name)
 		if now == nil || made == nil {
 			continue
 		}
-		a, b, amounts := effective(&old.Resources), effective(&wanted.Resources), effective(&made.Resources)
+		a := effectiveResources(&old.Resources)
+		b := effectiveResources(&wanted.Resources)
+		amounts := effectiveResources(&made.Resources)
 		for _, r := range resizable {
-			// Admission may derive the one from the other.
-			if !same(a.Requests, b.Requests, r) || !same(a.Limits, b.Limits, r) {
-				changed = assign(&now.Resources, &amounts, r) || changed
+			// Admission may derive the request from the limit or the reverse, so set both.
+			if !resourceDiffers(&a, &b, r) {
+				continue
 			}
+			assigned := assignAmount(&now.Resources, &amounts, r)
+			changed = changed || assigned
 		}
 	}
 	return changed
@@ -94,10 +105,9 @@ func resizedContainers(from, to *corev1.PodSpec) []string {
 			if old == nil {
 				continue
 			}
-			a, b := effective(&old.Resources), effective(&list[i].Resources)
-			if slices.ContainsFunc(resizable, func(r corev1.ResourceName) bool {
-				return !same(a.Requests, b.Requests, r) || !same(a.Limits, b.Limits, r)
-			}) {
+			a := effectiveResources(&old.Resources)
+			b := effectiveResources(&list[i].Resources)
+			if slices.ContainsFunc(resizable, func(r corev1.ResourceName) bool { return resourceDiffers(&a, &b, r) }) {
 				names = append(names, list[i].Name)
 			}
 		}
@@ -105,17 +115,23 @@ func resizedContainers(from, to *corev1.PodSpec) []string {
 	return names
 }
 
-// same says whether two lists have as much of a resource, or none.
-func same(a, b corev1.ResourceList, r corev1.ResourceName) bool {
-	x, y := a[r], b[r]
+// resourceDiffers reports whether the request or the limit of a resource differs.
+func resourceDiffers(a, b *corev1.ResourceRequirements, r corev1.ResourceName) bool {
+	return !sameAmount(a.Requests, b.Requests, r) || !sameAmount(a.Limits, b.Limits, r)
+}
+
+// sameAmount reports whether two lists have the same amount of a resource. A missing one counts as zero.
+func sameAmount(a, b corev1.ResourceList, r corev1.ResourceName) bool {
+	x := a[r]
+	y := b[r]
 	return x.Cmp(y) == 0
 }
 
-// assign sets cpu or memory as far as it is given, and says whether that changed anything.
-func assign(into, amounts *corev1.ResourceRequirements, r corev1.ResourceName) bool {
+// assignAmount copies the request and the limit of a resource, as far as amounts has them, and reports whether that changed anything.
+func assignAmount(into, amounts *corev1.ResourceRequirements, r corev1.ResourceName) bool {
 	changed := false
 	set := func(list *corev1.ResourceList, amounts corev1.ResourceList) {
-		if !has(amounts, r) || same(*list, amounts, r) {
+		if !hasAmount(amounts, r) || sameAmount(*list, amounts, r) {
 			return
 		}
 		if *list == nil {
@@ -128,11 +144,11 @@ func assign(into, amounts *corev1.ResourceRequirements, r corev1.ResourceName) b
 	return changed
 }
 
-// effective is what the API server makes of a container's resources: a limit without a request is the request too.
-func effective(r *corev1.ResourceRequirements) corev1.ResourceRequirements {
+// effectiveResources returns a container's resources after the API server's defaulting: a limit without a request is the request too.
+func effectiveResources(r *corev1.ResourceRequirements) corev1.ResourceRequirements {
 	e := *r.DeepCopy()
 	for _, name := range resizable {
-		if limit, ok := e.Limits[name]; ok && !has(e.Requests, name) {
+		if limit, ok := e.Limits[name]; ok && !hasAmount(e.Requests, name) {
 			if e.Requests == nil {
 				e.Requests = corev1.ResourceList{}
 			}
@@ -142,29 +158,30 @@ func effective(r *corev1.ResourceRequirements) corev1.ResourceRequirements {
 	return e
 }
 
-// has says whether the amount is given and not zero, which counts as not given.
-func has(l corev1.ResourceList, name corev1.ResourceName) bool {
+// hasAmount reports whether the list has a non-zero amount of the resource.
+func hasAmount(l corev1.ResourceList, name corev1.ResourceName) bool {
 	q, ok := l[name]
 	return ok && !q.IsZero()
 }
 
-// qualityOf is the Pod's quality of service class, as Kubernetes computes it from its containers or, where it names
-// resources of its own, from those.
-func qualityOf(spec *corev1.PodSpec) corev1.PodQOSClass {
+// qosClassOf returns the Pod's QoS class as Kubernetes computes it: from pod-level resources if there are any, and otherwise from its containers.
+func qosClassOf(spec *corev1.PodSpec) corev1.PodQOSClass {
 	var all []corev1.ResourceRequirements
 	if spec.Resources != nil && len(spec.Resources.Requests)+len(spec.Resources.Limits) > 0 {
-		all = append(all, effective(spec.Resources))
+		all = append(all, effectiveResources(spec.Resources))
 	} else {
 		for _, list := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
 			for i := range list {
-				all = append(all, effective(&list[i].Resources))
+				all = append(all, effectiveResources(&list[i].Resources))
 			}
 		}
 	}
-	given, guaranteed := false, true
+	given := false
+	guaranteed := true
 	for i := range all {
 		for _, name := range resizable {
-			request, limit := all[i].Requests[name], all[i].Limits[name]
+			request := all[i].Requests[name]
+			limit := all[i].Limits[name]
 			given = given || !request.IsZero() || !limit.IsZero()
 			guaranteed = guaranteed && !limit.IsZero() && request.Cmp(limit) == 0
 		}

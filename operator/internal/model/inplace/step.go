@@ -11,14 +11,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Change asks for a Pod to become what another template describes. Possible says yes to the two templates.
+// Change is the input for updating a Pod to another template. Possible must be true for the two templates.
 type Change struct {
 	// Pod as read live.
 	Pod *corev1.Pod
 	// From is the template that the Pod was made from, To the one wanted.
 	From, To runtime.RawExtension
-	// Admitted is what the API server would make of a new Pod of To; nil when it cannot be asked. What admission changes at creation, as
-	// with a mirror in front of images, holds for a Pod that is changed in place, too.
+	// Admitted is the API server's dry-run result for a new Pod of To; nil if there is none. What admission changes at creation,
+	// such as a registry mirror in front of images, must also apply to a Pod that is changed in place.
 	Admitted *corev1.Pod
 	// Decision that allows it.
 	Decision string
@@ -49,11 +49,11 @@ type Step struct {
 	Pod *corev1.Pod
 	// Why it waits or is refused.
 	Why string
-	// In is when to look again if the node says nothing more; zero for never.
+	// In is the delay until the next reconcile if the node reports nothing; zero for none.
 	In time.Duration
 }
 
-// Next plans the next step. It errs if a template is none.
+// Next returns the next step of the change. It returns an error if a template cannot be parsed.
 func Next(c Change) (Step, error) {
 	var from, to corev1.PodTemplateSpec
 	if err := json.Unmarshal(c.From.Raw, &from); err != nil {
@@ -65,14 +65,14 @@ func Next(c Change) (Step, error) {
 	admitted := &to.Spec
 	if c.Admitted != nil {
 		admitted = &c.Admitted.Spec
-	} else if name := rewritten(c.Pod, &from.Spec, &to.Spec); name != "" {
+	} else if name := containerWithRewrittenImage(c.Pod, &from.Spec, &to.Spec); name != "" {
 		return Step{Kind: Refuse, Why: fmt.Sprintf("admission has changed the image of container %s, and cannot be asked about the new one", name)}, nil
 	}
 	next := c.Pod.DeepCopy()
-	resized := resize(next, &from.Spec, &to.Spec, admitted)
+	resized := applyResize(next, &from.Spec, &to.Spec, admitted)
 	begun := Begun(c.Pod, c.Decision)
 	// Possible has seen only the templates. Admission may have added a resizePolicy, or derived a limit.
-	if why := restartsTwice(&c.Pod.Spec, &next.Spec, images(&from.Spec, &to.Spec)); why != "" {
+	if why := restartsTwice(&c.Pod.Spec, &next.Spec, changedImages(&from.Spec, &to.Spec)); why != "" {
 		return Step{Kind: Refuse, Why: why}, nil
 	}
 	switch {
@@ -80,41 +80,45 @@ func Next(c Change) (Step, error) {
 		return Step{Kind: Resize, Pod: next}, nil
 	case resized:
 		next = c.Pod.DeepCopy()
-		return Step{Kind: Note, Pod: next}, recordFor(c, &from.Spec, &to.Spec).write(next)
+		return Step{Kind: Note, Pod: next}, recordFor(c, &from.Spec, &to.Spec).writeTo(next)
 	case begun:
-		if s := verdict(c.Pod, c.Now); s.Kind != "" {
+		if s := resizeVerdict(c.Pod, c.Now); s.Kind != "" {
 			return s, nil
 		}
 	}
-	for _, container := range images(&from.Spec, &to.Spec) {
-		into, wanted := containerOf(&next.Spec, container.Name), containerOf(admitted, container.Name)
+	for _, container := range changedImages(&from.Spec, &to.Spec) {
+		into := containerOf(&next.Spec, container.Name)
+		wanted := containerOf(admitted, container.Name)
 		if into != nil && wanted != nil {
 			into.Image = wanted.Image
 		}
 	}
-	next.Labels = merged(next.Labels, from.Labels, to.Labels)
-	next.Annotations = merged(next.Annotations, from.Annotations, to.Annotations)
-	return Step{Kind: Finish, Pod: next}, recordFor(c, &from.Spec, &to.Spec).write(next)
+	next.Labels = mergeTemplateEntries(next.Labels, from.Labels, to.Labels)
+	next.Annotations = mergeTemplateEntries(next.Annotations, from.Annotations, to.Annotations)
+	return Step{Kind: Finish, Pod: next}, recordFor(c, &from.Spec, &to.Spec).writeTo(next)
 }
 
-// Undo gives the Pod back the resources that it had, if its node has not carried out a change that was given up; nil when
-// there is nothing to undo. Containers that were not resized do not notice.
+// Undo returns a copy of the Pod with its former resources, if its node has not applied a resize that was given up. It returns nil if
+// there is nothing to undo. Containers that were not resized are not affected.
 func Undo(pod *corev1.Pod, decision string) *corev1.Pod {
 	if decision == "" || !Begun(pod, decision) {
 		return nil
 	}
 	r := recordOf(pod)
-	if !unseen(pod) && holds(pod, corev1.PodResizePending) == nil && holds(pod, corev1.PodResizeInProgress) == nil {
+	if !nodeLagsGeneration(pod) && trueCondition(pod, corev1.PodResizePending) == nil && trueCondition(pod, corev1.PodResizeInProgress) == nil {
 		return nil
 	}
-	next, changed := pod.DeepCopy(), false
+	next := pod.DeepCopy()
+	changed := false
 	for i := range r.Containers {
-		old, now := &r.Containers[i], containerOf(&next.Spec, r.Containers[i].Name)
+		old := &r.Containers[i]
+		now := containerOf(&next.Spec, r.Containers[i].Name)
 		if old.Resources == nil || now == nil {
 			continue
 		}
 		for _, r := range resizable {
-			changed = assign(&now.Resources, old.Resources, r) || changed
+			assigned := assignAmount(&now.Resources, old.Resources, r)
+			changed = changed || assigned
 		}
 	}
 	if !changed {
@@ -123,8 +127,8 @@ func Undo(pod *corev1.Pod, decision string) *corev1.Pod {
 	return next
 }
 
-// images lists the containers and sidecars whose images differ, as they are to become.
-func images(from, to *corev1.PodSpec) []corev1.Container {
+// changedImages lists the containers and sidecars whose images differ, as they are to become.
+func changedImages(from, to *corev1.PodSpec) []corev1.Container {
 	var changed []corev1.Container
 	for _, pair := range [][2][]corev1.Container{{from.InitContainers, to.InitContainers}, {from.Containers, to.Containers}} {
 		for i := range pair[1] {
@@ -136,10 +140,11 @@ func images(from, to *corev1.PodSpec) []corev1.Container {
 	return changed
 }
 
-// rewritten names a container whose image changes and is not what its template said: empty when there is none.
-func rewritten(pod *corev1.Pod, from, to *corev1.PodSpec) string {
-	for _, container := range images(from, to) {
-		now, old := containerOf(&pod.Spec, container.Name), containerOf(from, container.Name)
+// containerWithRewrittenImage returns the name of a container whose image is to change, and differs from its old template's; or "".
+func containerWithRewrittenImage(pod *corev1.Pod, from, to *corev1.PodSpec) string {
+	for _, container := range changedImages(from, to) {
+		now := containerOf(&pod.Spec, container.Name)
+		old := containerOf(from, container.Name)
 		if now != nil && old != nil && now.Image != old.Image {
 			return container.Name
 		}
@@ -158,30 +163,30 @@ func containerOf(spec *corev1.PodSpec, name string) *corev1.Container {
 	return nil
 }
 
-// recordFor is what the containers that change are now. What a record of the same change says of their resources stays.
-// So does a container that an earlier change has not reached yet: its node will still restart it.
+// recordFor returns the record of the present state of the containers that change. It keeps the resources from a record of the same
+// decision. It also keeps a container that an earlier change has not reached yet, because the node will still restart it.
 func recordFor(c Change, from, to *corev1.PodSpec) *Record {
 	last := cmp.Or(recordOf(c.Pod), &Record{})
 	r := &Record{Decision: c.Decision, At: metav1.NewTime(c.Now.Truncate(time.Second))}
 	former := func(name string) *Former {
-		if f := r.of(name); f != nil {
+		if f := r.entryOf(name); f != nil {
 			return f
 		}
 		r.Containers = append(r.Containers, Former{Name: name})
 		return &r.Containers[len(r.Containers)-1]
 	}
-	for _, container := range images(from, to) {
-		former(container.Name).noteImage(c.Pod, last, c.Now)
+	for _, container := range changedImages(from, to) {
+		former(container.Name).recordImage(c.Pod, last, c.Now)
 	}
 	for _, f := range last.Containers {
-		if r.of(f.Name) == nil && last.unfinished(c.Pod, f.Name, c.Now) != nil {
+		if r.entryOf(f.Name) == nil && last.unfinishedEntry(c.Pod, f.Name, c.Now) != nil {
 			f.Resources = nil
 			r.Containers = append(r.Containers, f)
 		}
 	}
 	for _, name := range resizedContainers(from, to) {
 		f := former(name)
-		if old := last.of(name); last.Decision == c.Decision && old != nil && old.Resources != nil {
+		if old := last.entryOf(name); last.Decision == c.Decision && old != nil && old.Resources != nil {
 			f.Resources = old.Resources
 		} else if now := containerOf(&c.Pod.Spec, name); now != nil {
 			f.Resources = now.Resources.DeepCopy()
@@ -190,8 +195,8 @@ func recordFor(c Change, from, to *corev1.PodSpec) *Record {
 	return r
 }
 
-// merged takes from a Pod's labels or annotations what the old template gave and the new one does not, and adds the rest.
-func merged(pod, from, to map[string]string) map[string]string {
+// mergeTemplateEntries updates a Pod's labels or annotations: it removes the keys that only the old template has, and sets those of the new one.
+func mergeTemplateEntries(pod, from, to map[string]string) map[string]string {
 	for k := range from {
 		if _, stays := to[k]; !stays {
 			delete(pod, k)

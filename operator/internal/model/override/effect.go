@@ -25,10 +25,10 @@ func Missing(o *v1alpha1.Override, operations []v1alpha1.Operation) error {
 	case o.Force == "":
 		return nil
 	case len(open) == 0:
-		return wrong("force: the set has no Operation %q, and none is open", o.Force)
+		return annotationError("force: the set has no Operation %q, and none is open", o.Force)
 	}
 	slices.Sort(open)
-	return wrong("force: the set has no Operation %q; open are %s", o.Force, strings.Join(open, ", "))
+	return annotationError("force: the set has no Operation %q; open are %s", o.Force, strings.Join(open, ", "))
 }
 
 // Idle names the override's checks that no pod waits for, and what the pods do wait for. That reveals misspelled names.
@@ -38,11 +38,12 @@ func Idle(o *v1alpha1.Override, operations []v1alpha1.Operation) string {
 	codes := map[string]bool{}
 	for i := range operations {
 		for _, s := range operations[i].Status.Instances {
-			if s.State != v1alpha1.Waiting && s.State != v1alpha1.Denied || !Covers(o, s.Index) {
+			isBlocked := s.State == v1alpha1.Waiting || s.State == v1alpha1.Denied
+			if !isBlocked || !Covers(o, s.Index) {
 				continue
 			}
 			for _, r := range s.Reasons {
-				if !slices.Contains(never, family(r.Code)) {
+				if !slices.Contains(unskippablePrefixes, checkOfCode(r.Code)) {
 					codes[r.Code] = true
 				}
 			}
@@ -50,7 +51,7 @@ func Idle(o *v1alpha1.Override, operations []v1alpha1.Operation) string {
 	}
 	known := slices.Sorted(maps.Keys(codes))
 	idle := slices.DeleteFunc(slices.Clone(o.Checks), func(check string) bool {
-		return slices.ContainsFunc(known, func(code string) bool { return check == code || check == family(code) })
+		return slices.ContainsFunc(known, func(code string) bool { return check == code || check == checkOfCode(code) })
 	})
 	if len(known) == 0 || len(idle) == 0 {
 		return ""
@@ -58,8 +59,8 @@ func Idle(o *v1alpha1.Override, operations []v1alpha1.Operation) string {
 	return fmt.Sprintf("no pod waits for %s now; they wait for %s", strings.Join(idle, ", "), strings.Join(known, ", "))
 }
 
-// family is a code's first segment: the check that gives it.
-func family(code string) string {
+// checkOfCode returns a reason code's first segment, which names the check.
+func checkOfCode(code string) string {
 	first, _, _ := strings.Cut(code, ".")
 	return first
 }

@@ -20,14 +20,14 @@ import (
 // Longest is how long an override may last. A longer exception belongs in the bundle.
 const Longest = 24 * time.Hour
 
-// check is a check's name or a reason code.
-var check = regexp.MustCompile(`^[a-z][a-z0-9_]*(\.[a-z0-9_]+)*$`)
+// checkPattern matches a check's name or a reason code.
+var checkPattern = regexp.MustCompile(`^[a-z][a-z0-9_]*(\.[a-z0-9_]+)*$`)
 
-// never are the first segments of codes that are not a policy's opinion: nothing can be skipped there.
-var never = []string{"policy", "facts", "bundle", "acm", "cap", "pod", "node", "set", "grant", "state", "session", "application"}
+// unskippablePrefixes are the first segments of the system's reason codes. No policy gives them, so no override skips them.
+var unskippablePrefixes = []string{"policy", "facts", "bundle", "acm", "cap", "pod", "node", "set", "grant", "state", "session", "application"}
 
-// body is the annotation's JSON.
-type body struct {
+// annotationJSON is the annotation's JSON.
+type annotationJSON struct {
 	Checks  []string `json:"checks"`
 	Force   string   `json:"force"`
 	Indices []int32  `json:"indices"`
@@ -46,7 +46,8 @@ func Read(annotations map[string]string) (*v1alpha1.Override, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.By = annotations[v1alpha1.AnnotationBreakGlassBy]; o.By == "" {
+	o.By = annotations[v1alpha1.AnnotationBreakGlassBy]
+	if o.By == "" {
 		return nil, fmt.Errorf("metadata.annotations[%s]: missing, so nobody answers for the override; "+
 			"it is stamped by the operator's webhook, or write your own user name", v1alpha1.AnnotationBreakGlassBy)
 	}
@@ -55,35 +56,37 @@ func Read(annotations map[string]string) (*v1alpha1.Override, error) {
 
 // Parse reads the text of the annotation. It leaves By empty.
 func Parse(text string) (*v1alpha1.Override, error) {
-	b := body{}
+	b := annotationJSON{}
 	d := json.NewDecoder(bytes.NewReader([]byte(text)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&b); err != nil {
-		return nil, wrong("%v; want {\"checks\": [\"quorum\"], \"reason\": \"...\", \"until\": \"2026-01-31T22:00:00Z\"} or \"force\": \"<Operation>\" in place of checks", err)
+		return nil, annotationError("%v; want {\"checks\": [\"quorum\"], \"reason\": \"...\", \"until\": \"2026-01-31T22:00:00Z\"} or \"force\": \"<Operation>\" in place of checks", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, wrong("more than one JSON value; write one object")
+		return nil, annotationError("more than one JSON value; write one object")
 	}
 	until, err := time.Parse(time.RFC3339, b.Until)
+	hasChecks := len(b.Checks) > 0
+	hasForce := b.Force != ""
 	switch {
 	case err != nil:
-		return nil, wrong("until: %q is no time; write one such as 2026-01-31T22:00:00Z", b.Until)
+		return nil, annotationError("until: %q is no time; write one such as 2026-01-31T22:00:00Z", b.Until)
 	case strings.TrimSpace(b.Reason) == "":
-		return nil, wrong("reason: say why, for those who read the log")
-	case (len(b.Checks) == 0) == (b.Force == ""):
-		return nil, wrong("want either checks (names or reason codes to skip) or force (the name of one Operation)")
+		return nil, annotationError("reason: say why, for those who read the log")
+	case hasChecks == hasForce:
+		return nil, annotationError("want either checks (names or reason codes to skip) or force (the name of one Operation)")
 	}
 	for _, c := range b.Checks {
-		if !check.MatchString(c) {
-			return nil, wrong("checks: %q is neither a check such as quorum nor a reason code such as quorum.majority", c)
+		if !checkPattern.MatchString(c) {
+			return nil, annotationError("checks: %q is neither a check such as quorum nor a reason code such as quorum.majority", c)
 		}
-		if slices.Contains(never, family(c)) {
-			return nil, wrong("checks: %q cannot be skipped, since it is not a policy's opinion; force the Operation instead", c)
+		if slices.Contains(unskippablePrefixes, checkOfCode(c)) {
+			return nil, annotationError("checks: %q cannot be skipped, since it is not a policy's opinion; force the Operation instead", c)
 		}
 	}
 	for _, i := range b.Indices {
 		if i < 0 {
-			return nil, wrong("indices: %d is no index", i)
+			return nil, annotationError("indices: %d is no index", i)
 		}
 	}
 	slices.Sort(b.Indices)
@@ -92,25 +95,25 @@ func Parse(text string) (*v1alpha1.Override, error) {
 	}, nil
 }
 
-// InForce says whether the override holds now. None does for longer than Longest.
+// InForce reports whether the override applies now. One that ends more than Longest ahead does not.
 func InForce(o *v1alpha1.Override, now time.Time) bool {
 	return o != nil && now.Before(o.Until.Time) && TooLong(o, now) == nil
 }
 
-// TooLong says why an override that ends too far ahead does not hold; nil for any other.
+// TooLong returns an error if the override ends more than Longest ahead, and nil otherwise.
 func TooLong(o *v1alpha1.Override, now time.Time) error {
 	if o == nil || !o.Until.After(now.Add(Longest)) {
 		return nil
 	}
-	return wrong("until: %s is more than %.0f hours ahead; write a nearer time, and change the bundle for what is needed longer",
+	return annotationError("until: %s is more than %.0f hours ahead; write a nearer time, and change the bundle for what is needed longer",
 		o.Until.UTC().Format(time.RFC3339), Longest.Hours())
 }
 
-// Covers says whether the override applies to an index, whatever the time.
+// Covers reports whether the override applies to an index, whatever the time.
 func Covers(o *v1alpha1.Override, index int32) bool {
 	return o != nil && (len(o.Indices) == 0 || slices.Contains(o.Indices, index))
 }
 
-func wrong(format string, args ...any) error {
+func annotationError(format string, args ...any) error {
 	return fmt.Errorf("metadata.annotations[%s]: %w", v1alpha1.AnnotationBreakGlass, fmt.Errorf(format, args...))
 }

@@ -13,24 +13,27 @@ import (
 
 // Differences describes how a PVC differs from its template. A template without a class accepts any: the cluster's default class
 // was written into the PVC, and may have changed since.
-func Differences(claim *corev1.PersistentVolumeClaim, template *corev1.PersistentVolumeClaimSpec) (found []string) {
-	class := ptr.Deref(claim.Spec.StorageClassName, "")
+func Differences(pvc *corev1.PersistentVolumeClaim, template *corev1.PersistentVolumeClaimSpec) (found []string) {
+	class := ptr.Deref(pvc.Spec.StorageClassName, "")
 	if wanted := template.StorageClassName; wanted != nil && *wanted != class {
 		found = append(found, fmt.Sprintf("class %s, not %s", cmp.Or(class, `""`), cmp.Or(*wanted, `""`)))
 	}
-	size, wantedSize := claim.Spec.Resources.Requests.Storage(), template.Resources.Requests.Storage()
+	size := pvc.Spec.Resources.Requests.Storage()
+	wantedSize := template.Resources.Requests.Storage()
 	if !size.Equal(*wantedSize) {
 		found = append(found, fmt.Sprintf("size %s, not %s", size, wantedSize))
 	}
-	access, wantedAccess := slices.Sorted(slices.Values(claim.Spec.AccessModes)), slices.Sorted(slices.Values(template.AccessModes))
+	access := slices.Sorted(slices.Values(pvc.Spec.AccessModes))
+	wantedAccess := slices.Sorted(slices.Values(template.AccessModes))
 	if !slices.Equal(access, wantedAccess) {
 		found = append(found, fmt.Sprintf("access modes %v, not %v", access, wantedAccess))
 	}
-	mode, wantedMode := ptr.Deref(claim.Spec.VolumeMode, corev1.PersistentVolumeFilesystem), ptr.Deref(template.VolumeMode, corev1.PersistentVolumeFilesystem)
+	mode := ptr.Deref(pvc.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+	wantedMode := ptr.Deref(template.VolumeMode, corev1.PersistentVolumeFilesystem)
 	if mode != wantedMode {
 		found = append(found, fmt.Sprintf("volume mode %s, not %s", mode, wantedMode))
 	}
-	if old := claim.Annotations[v1alpha1.AnnotationOldVolume]; old != "" && old == claim.Spec.VolumeName {
+	if old := pvc.Annotations[v1alpha1.AnnotationOldVolume]; old != "" && old == pvc.Spec.VolumeName {
 		found = append(found, "PV "+old+" of an earlier template")
 	}
 	return found

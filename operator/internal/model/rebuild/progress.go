@@ -38,7 +38,7 @@ type Progress struct {
 	Code, Message string
 }
 
-// ProgressOf says how far the rebuild with that id has come. The StatefulPod and the step of the rebuild's Operation may be nil.
+// ProgressOf returns how far the rebuild with that id has come. The StatefulPod and the step of the rebuild's Operation may be nil.
 func ProgressOf(id string, set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, step *v1alpha1.InstanceStatus) Progress {
 	if s == nil {
 		return Progress{State: Failed, Message: "it is no guarded pod anymore; old PVs that are left have the reclaim policy Retain"}
@@ -73,7 +73,7 @@ func progressOfActive(r *v1alpha1.Rebuild, status v1alpha1.RebuildStatus, step *
 	return p
 }
 
-// obstacleOf returns the reason that tells most, and whether only a person can remove it.
+// obstacleOf returns the most important reason why the rebuild waits, and whether only a person can remove it.
 func obstacleOf(status v1alpha1.RebuildStatus, step *v1alpha1.InstanceStatus) (why v1alpha1.Reason, isFinal bool) {
 	if status.Problem != "" {
 		return v1alpha1.Reason{Code: acmrequest.CodeRebuildRefused, Message: status.Problem}, true

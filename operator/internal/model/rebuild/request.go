@@ -30,11 +30,14 @@ func Annotation(pod string) string { return v1alpha1.AnnotationRebuildPrefix + p
 func RequestFor(set *v1alpha1.LiStatefulSet, pod string) Request {
 	text := set.Annotations[Annotation(pod)]
 	var r Request
-	if text == "" || json.Unmarshal([]byte(text), &r) != nil {
+	if text == "" {
 		return Request{}
 	}
-	namesClaims := len(r.ClaimUIDs) > 0 || r.Cancel
-	if r.ID == "" || len(r.ID) > maxIDLength || !namesClaims {
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
+		return Request{}
+	}
+	namesPVCs := len(r.ClaimUIDs) > 0 || r.Cancel
+	if r.ID == "" || len(r.ID) > maxIDLength || !namesPVCs {
 		return Request{}
 	}
 	return r

@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// Refusal says why no pod of the set is ever rebuilt. It is empty if they can be.
+// Refusal returns why the set's pods cannot be rebuilt, or "" if they can.
 func Refusal(set *v1alpha1.LiStatefulSet) string {
 	facts := workload.FactsOf(set)
 	switch {
@@ -36,6 +36,6 @@ func HasConsent(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) bool {
 		return false
 	}
 	fromTemplates := statefulpod.ClaimNames(s)
-	isOther := func(claim string) bool { return !slices.Contains(fromTemplates, claim) }
+	isOther := func(pvc string) bool { return !slices.Contains(fromTemplates, pvc) }
 	return maintenance.CannotSwap(s) && !slices.ContainsFunc(statefulpod.LocalClaims(s), isOther)
 }

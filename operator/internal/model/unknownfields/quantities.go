@@ -18,35 +18,36 @@ const (
 	maxQuantityDigits = 65
 )
 
-// huge matches the beginning of a JSON string that is beyond those bounds. Quantity's UnmarshalJSON trims spaces, and reads no escapes.
+// hugeQuantity matches the beginning of a JSON string that is beyond those bounds. Quantity's UnmarshalJSON trims spaces, and reads no escapes.
 // A JSON number has passed through the API server as an int64 or a float64.
-var huge = regexp.MustCompile(fmt.Sprintf(`"[^"0-9A-Za-z]*([0-9.]*[eE][+-]?[0-9]{%d}|[0-9.]{%d})`, maxExponentDigits+1, maxQuantityDigits+1))
+var hugeQuantity = regexp.MustCompile(fmt.Sprintf(`"[^"0-9A-Za-z]*([0-9.]*[eE][+-]?[0-9]{%d}|[0-9.]{%d})`, maxExponentDigits+1, maxQuantityDigits+1))
 
-// CheckQuantities names a quantity in decoded JSON that must not be read into a value of that type. Other strings may look like one.
+// CheckQuantities returns an error if decoded JSON has a huge quantity where the type t has a Quantity. Other strings may look like one.
 func CheckQuantities(written any, t reflect.Type) error {
-	if path, found := hugeIn(written, t); found {
+	if path, found := findHugeQuantity(written, t); found {
 		return fmt.Errorf("%s: write a quantity of at most %d digits, with an exponent of at most %d digits",
 			strings.TrimPrefix(path, "."), maxQuantityDigits, maxExponentDigits)
 	}
 	return nil
 }
 
-func hugeIn(written any, t reflect.Type) (path string, found bool) {
+// findHugeQuantity returns the path of the first huge quantity in decoded JSON that is meant for the type t.
+func findHugeQuantity(written any, t reflect.Type) (path string, found bool) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	switch v := written.(type) {
 	case string:
-		return "", t == reflect.TypeFor[resource.Quantity]() && huge.MatchString(`"`+v)
+		return "", t == reflect.TypeFor[resource.Quantity]() && hugeQuantity.MatchString(`"`+v)
 	case []any:
 		for i := 0; i < len(v) && t.Kind() == reflect.Slice; i++ {
-			if path, found := hugeIn(v[i], t.Elem()); found {
+			if path, found := findHugeQuantity(v[i], t.Elem()); found {
 				return fmt.Sprintf("[%d]%s", i, path), true
 			}
 		}
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(v)) {
-			if path, found := hugeIn(v[name], memberOf(t, name)); found {
+			if path, found := findHugeQuantity(v[name], memberType(t, name)); found {
 				return "." + name + path, true
 			}
 		}
@@ -54,8 +55,8 @@ func hugeIn(written any, t reflect.Type) (path string, found bool) {
 	return "", false
 }
 
-// memberOf is the type of a JSON object's member; any if the type has none. It ignores case, as encoding/json does.
-func memberOf(t reflect.Type, name string) reflect.Type {
+// memberType returns the type of a JSON object's member, or any if t has no such member. It ignores case, as encoding/json does.
+func memberType(t reflect.Type, name string) reflect.Type {
 	none := reflect.TypeFor[any]()
 	if t.Kind() == reflect.Map {
 		return t.Elem()
@@ -66,8 +67,8 @@ func memberOf(t reflect.Type, name string) reflect.Type {
 		if tag != "" && strings.EqualFold(tag, name) {
 			return f.Type
 		}
-		if tag == "" && f.Anonymous && memberOf(f.Type, name) != none {
-			return memberOf(f.Type, name)
+		if tag == "" && f.Anonymous && memberType(f.Type, name) != none {
+			return memberType(f.Type, name)
 		}
 	}
 	return none

@@ -26,9 +26,13 @@ type Fields struct {
 // Decode reads a JSON object into a type as the API server does: names are case-sensitive. An object without unknown
 // fields is read only once.
 func Decode(raw []byte, into any) (Fields, error) {
-	if written := any(nil); huge.Match(raw) && json.Unmarshal(raw, &written) == nil {
-		if err := CheckQuantities(written, reflect.TypeOf(into)); err != nil {
-			return Fields{}, err
+	if hugeQuantity.Match(raw) {
+		var written any
+		// Invalid JSON is reported below.
+		if err := json.Unmarshal(raw, &written); err == nil {
+			if err := CheckQuantities(written, reflect.TypeOf(into)); err != nil {
+				return Fields{}, err
+			}
 		}
 	}
 	strict, err := kjson.UnmarshalStrict(raw, into, kjson.DisallowUnknownFields)
@@ -46,22 +50,22 @@ func Decode(raw []byte, into any) (Fields, error) {
 	return f, err
 }
 
-// OfClaim are the fields of a claim that its template has in UnknownSpec, which must not be empty.
+// OfClaim returns the PVC fields in a template's UnknownSpec, which must not be empty.
 func OfClaim(t *v1alpha1.VolumeClaimTemplate) (Fields, error) {
 	return Decode([]byte(`{"spec":`+t.UnknownSpec+`}`), &corev1.PersistentVolumeClaim{})
 }
 
-// None says whether the type has kept everything.
+// None reports whether there are no unknown fields.
 func (f Fields) None() bool { return len(f.Paths) == 0 }
 
-// AddTo returns an object that was made from the decoded one, with the fields where they were written. A field is left
-// out if the part that held it is gone, such as a volume that a claim has replaced.
+// AddTo converts an object that was built from the decoded one to a map, and adds the unknown fields where they were written. A field is
+// left out if its parent is gone, such as a volume that a PVC has replaced.
 func (f Fields) AddTo(made any) (map[string]any, error) {
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(made)
 	if err != nil {
 		return nil, fmt.Errorf("converting %T: %w", made, err)
 	}
-	add("", f.written, f.known, object)
+	copyUnknownFields("", f.written, f.known, object)
 	return object, nil
 }
 
@@ -81,14 +85,15 @@ func (f Fields) Encode(made any) ([]byte, error) {
 // only adds and removes whole elements.
 var editedInPlace = []string{"containers", "initContainers", "nodeSelectorTerms", "volumeClaimTemplates"}
 
-func add(name string, written, known, made any) {
+// copyUnknownFields copies into made every member that written has and known lacks, recursively. name is the JSON name of the three values.
+func copyUnknownFields(name string, written, known, made any) {
 	switch made := made.(type) {
 	case map[string]any:
 		w, _ := written.(map[string]any)
 		k, _ := known.(map[string]any)
 		for member, value := range w {
 			if _, kept := k[member]; kept {
-				add(member, value, k[member], made[member])
+				copyUnknownFields(member, value, k[member], made[member])
 			} else if _, set := made[member]; !set { // a known field with an empty value is dropped too, and may be set by now
 				made[member] = runtime.DeepCopyJSONValue(value)
 			}
@@ -102,17 +107,18 @@ func add(name string, written, known, made any) {
 				at = slices.IndexFunc(made, func(element any) bool { return reflect.DeepEqual(element, k[i]) })
 			}
 			if at >= 0 && at < len(made) {
-				add("", w[i], k[i], made[at])
+				copyUnknownFields("", w[i], k[i], made[at])
 				made = made[at+1:]
 			}
 		}
 	}
 }
 
-// Difference is the path of a field that only one of the two has, or that has two values; empty when there is none. An
+// Difference returns the path of an unknown field that only one of the two has, or that has different values; "" if there is none. An
 // empty object counts as a value, as it does in emptyDir: {}.
 func Difference(a, b Fields) string {
-	x, y := a.values(), b.values()
+	x := a.valuesByPath()
+	y := b.valuesByPath()
 	for _, path := range slices.Sorted(slices.Values(slices.Concat(a.Paths, b.Paths))) {
 		if !reflect.DeepEqual(x[path], y[path]) {
 			return path
@@ -121,8 +127,8 @@ func Difference(a, b Fields) string {
 	return ""
 }
 
-// values has all that was written, by path.
-func (f Fields) values() map[string]any {
+// valuesByPath returns every written value, known or not, by its path.
+func (f Fields) valuesByPath() map[string]any {
 	all := map[string]any{}
 	var walk func(path string, value any)
 	walk = func(path string, value any) {

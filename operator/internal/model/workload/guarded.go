@@ -13,17 +13,20 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// guarded is the stand-in of a workload whose own controller creates the pods, from whatever the workload says by then.
+// guarded is the Kind of a stand-in. The workload's own controller creates the pods, from the workload's spec at that time.
 type guarded struct{}
 
-// Indices are those that the guard has read from the workload.
+// Indices returns the indices that the guard controller has read from the workload.
 func (guarded) Indices(set *v1alpha1.LiStatefulSet, _ int32) ([]int32, bool) {
 	return guard.Indices(set)
 }
 
-// Member has no revision where the pod may stay as it is. A delete that its controller was refused becomes a restart.
+// Member returns an entry without a revision if the pod may stay as it is. A delete that was refused to the workload's
+// controller becomes a restart.
 func (k guarded) Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIndex {
-	g, i, pod := set.Spec.Guards, m.BySpec.Index, m.Pod
+	g := set.Spec.Guards
+	i := m.BySpec.Index
+	pod := m.Pod
 	e := v1alpha1.StagedIndex{Index: i, Presence: v1alpha1.Present}
 	if pod == nil {
 		if k.RollsOut(set, i) { // so that pods that are found together share one Operation
@@ -32,10 +35,12 @@ func (k guarded) Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIn
 		return e
 	}
 	e.Restart = statefulpod.WantedRestart(pod)
-	restarts := e.Restart != pod.Spec.Restart || e.Restart != "" && statefulpod.Open(pod)
+	restartUnderWay := e.Restart != "" && statefulpod.Open(pod)
+	restarts := e.Restart != pod.Spec.Restart || restartUnderWay
+	// A pod that is left from an earlier rollout may be broken. The controller would delete it too, and recreate it at the current revision.
+	downInOrderedRollout := g.TopDown && !m.Available
 	switch {
-	// What is left of an earlier rollout may be broken. The controller would delete it too, and make it at the current revision.
-	case restarts, g.Updates(pod) && (m.Leaves || g.TopDown && !m.Available):
+	case restarts, g.Updates(pod) && (m.Leaves || downInOrderedRollout):
 		e.Revision = k.ComesBackAt(set, pod)
 	case k.RollsOut(set, i), !g.Updates(pod) && (i >= g.Partition || statefulpod.Open(pod)):
 		e.Revision = g.RevisionOf(i)
@@ -48,18 +53,18 @@ func (guarded) RollsOut(set *v1alpha1.LiStatefulSet, index int32) bool {
 	return !set.Spec.Guards.OnDelete && index >= set.Spec.Guards.Partition
 }
 
-// Creates is false even where the guard makes a Pod in the controller's place: that Pod is the workload's.
+// Creates returns false, even where the guard controller creates a Pod in the controller's place: that Pod is the workload's.
 func (guarded) Creates() bool { return false }
 
 // Step only deletes.
 func (guarded) Step(in statefulpod.Input) statefulpod.Plan { return statefulpod.MakeDeletes(in) }
 
-// ComesBackAt is what the workload says; the approved revision where it says nothing.
+// ComesBackAt returns the workload's revision for the index, or the approved revision if the workload names none.
 func (guarded) ComesBackAt(set *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod) string {
 	return cmp.Or(set.Spec.Guards.RevisionOf(pod.Spec.Index), pod.Spec.Revision)
 }
 
-// NextPod has none of our additions. Only a StatefulSet has Revisions: other kinds keep their templates to themselves.
+// NextPod returns the Pod without the operator's additions. It returns nil without a Revision, which only a StatefulSet has.
 func (guarded) NextPod(pod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, others []corev1.Pod) (*corev1.Pod, unknownfields.Fields, error) {
 	if revision == nil {
 		return nil, unknownfields.Fields{}, nil
@@ -71,8 +76,8 @@ func (guarded) NextPod(pod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, o
 	return guard.Successor(pod, revision, sibling)
 }
 
-// MayDelete reads the workload, which may have been edited since the approval. And a Pod that is to come back must not take its
-// data with it: the guard is about to take such a claim back.
+// MayDelete reads the workload live, because it may have been edited since the approval. It also returns false if a Pod that is
+// to come back has a PVC that would be deleted with it. The guard controller is about to remove that owner from the PVC.
 func (guarded) MayDelete(live Live, pod *v1alpha1.StatefulPod, present *corev1.Pod) (bool, error) {
 	set, err := live.Set()
 	if err != nil || !set.StandsIn() || metav1.GetControllerOf(set) == nil {
@@ -82,15 +87,19 @@ func (guarded) MayDelete(live Live, pod *v1alpha1.StatefulPod, present *corev1.P
 	if err != nil || !guard.DoesAsGranted(w, set, pod, present) || !metav1.IsControlledBy(set, w) {
 		return false, err
 	}
-	if vetoesGrant(w, set, pod.Spec.Grant) { // the stand-in hears of an owner's status only by asking
+	if vetoesGrant(w, set, pod.Spec.Grant) { // the stand-in may lag, because the owner's status is polled
 		return false, nil
 	}
 	if pod.Spec.State != v1alpha1.Running {
 		return true, nil
 	}
 	for _, name := range w.ClaimNames(pod.Name) {
-		if claim, err := live.Claim(name); err != nil || claim != nil && guard.GoesWithItsPod(claim) {
+		pvc, err := live.Claim(name)
+		if err != nil {
 			return false, err
+		}
+		if pvc != nil && guard.GoesWithItsPod(pvc) {
+			return false, nil
 		}
 	}
 	return true, nil

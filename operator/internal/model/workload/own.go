@@ -16,14 +16,15 @@ import (
 // own is a LiStatefulSet that a user wrote. The operator creates its pods, exactly as approved.
 type own struct{}
 
-// Indices are the lowest ones from ordinals.start on that are not reserved. Those that scaleIn names are the last wanted of all
-// below top: they go first and come back first.
+// Indices returns the lowest indices from ordinals.start on that are not reserved. Among the indices below top, those that
+// spec.scaleIn names are chosen last. So a scale-in removes them first, and a scale-out adds them before any new index.
 //
 // top matters only if scaleIn names indices. Writing the result may lower top, but never below the end of the result.
 // So planning again gives the same indices. The order of the writes keeps that true after a crash between two blocks.
 func (own) Indices(set *v1alpha1.LiStatefulSet, top int32) ([]int32, bool) {
 	n := int(ptr.Deref(set.Spec.Replicas, 1))
-	reserved, named := sets.New(set.Spec.ReservedIndices...), sets.New[int32]()
+	reserved := sets.New(set.Spec.ReservedIndices...)
+	named := sets.New[int32]()
 	if set.Spec.ScaleIn != nil {
 		named.Insert(set.Spec.ScaleIn.Indices...)
 	}
@@ -48,24 +49,24 @@ func (own) Indices(set *v1alpha1.LiStatefulSet, top int32) ([]int32, bool) {
 	return wanted, true
 }
 
-// Member is what the spec asks.
+// Member returns the entry that follows from the spec.
 func (own) Member(_ *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIndex { return m.BySpec }
 
-// RollsOut reaches every index. Canaries and pauses are a matter of the spec.
+// RollsOut returns true for every index. Canaries and pauses are handled through the spec.
 func (own) RollsOut(*v1alpha1.LiStatefulSet, int32) bool { return true }
 
 // Creates is true.
 func (own) Creates() bool { return true }
 
-// Step creates, tends and deletes the Pod and its claims.
+// Step plans to create, maintain and delete the Pod and its PVCs.
 func (own) Step(in statefulpod.Input) statefulpod.Plan { return statefulpod.Make(in) }
 
-// ComesBackAt is the approved revision.
+// ComesBackAt returns the approved revision.
 func (own) ComesBackAt(_ *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod) string {
 	return pod.Spec.Revision
 }
 
-// NextPod is the one that Step would create.
+// NextPod returns the Pod that Step would create.
 func (own) NextPod(pod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, _ []corev1.Pod) (*corev1.Pod, unknownfields.Fields, error) {
 	if revision == nil {
 		return nil, unknownfields.Fields{}, fmt.Errorf("its Revision %s does not exist", pod.Spec.Revision)
@@ -73,5 +74,5 @@ func (own) NextPod(pod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, _ []c
 	return statefulpod.ToPod(pod, revision)
 }
 
-// MayDelete needs no read: whatever was edited since, the StatefulPod alone says what comes back.
+// MayDelete returns true without a read: whatever was edited since the approval, the StatefulPod alone defines the next Pod.
 func (own) MayDelete(Live, *v1alpha1.StatefulPod, *corev1.Pod) (bool, error) { return true, nil }

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// Selects says whether a PDB selects any of the pods. In policy/v1, no selector selects none, and an empty one selects all.
+// Selects reports whether a PDB selects any of the pods. In policy/v1, no selector selects none, and an empty one selects all.
 // Each set tries every PDB of its namespace. So matchLabels is not parsed, which would validate it again.
 func Selects(b *policyv1.PodDisruptionBudget, pods ...corev1.Pod) bool {
 	s := b.Spec.Selector
@@ -19,7 +19,8 @@ func Selects(b *policyv1.PodDisruptionBudget, pods ...corev1.Pod) bool {
 		return false // the API server lets no such selector in
 	}
 	for i := range pods {
-		if has := labels.Set(pods[i].Labels); labels.ValidatedSetSelector(s.MatchLabels).Matches(has) && expressions.Matches(has) {
+		podLabels := labels.Set(pods[i].Labels)
+		if labels.ValidatedSetSelector(s.MatchLabels).Matches(podLabels) && expressions.Matches(podLabels) {
 			return true
 		}
 	}

@@ -11,10 +11,11 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// PDBsOf says whether the set's own PDB selects the Pod, and lists the others that do.
+// PDBsOf reports whether the set's own PDB selects the Pod, and returns the other PDBs that do.
 func PDBsOf(pod *corev1.Pod, set string, all []policyv1.PodDisruptionBudget) (own bool, others []*policyv1.PodDisruptionBudget) {
 	for i := range all {
-		switch owner := metav1.GetControllerOfNoCopy(&all[i]); {
+		owner := metav1.GetControllerOfNoCopy(&all[i])
+		switch {
 		case !Selects(&all[i], *pod):
 		case owner != nil && owner.Kind == "LiStatefulSet" && owner.Name == set:
 			own = true
@@ -25,11 +26,12 @@ func PDBsOf(pod *corev1.Pod, set string, all []policyv1.PodDisruptionBudget) (ow
 	return own, others
 }
 
-// HeldBy is the reason of a step whose eviction these PDBs refuse. There is at least one.
+// HeldBy returns the reason for a step whose eviction these PDBs refuse. pdbs must not be empty.
 func HeldBy(pdbs []*policyv1.PodDisruptionBudget) v1alpha1.Reason {
 	name := pdbs[0].Name
 	if len(pdbs) > 1 {
-		first, second := min(name, pdbs[1].Name), max(name, pdbs[1].Name)
+		first := min(name, pdbs[1].Name)
+		second := max(name, pdbs[1].Name)
 		return v1alpha1.Reason{Code: acmrequest.CodeCapFull, Kind: v1alpha1.KindSecondPDB, Subject: second, Message: fmt.Sprintf(
 			"PodDisruptionBudgets %s and %s both select the pod, and Kubernetes evicts no such pod; delete one", first, second)}
 	}

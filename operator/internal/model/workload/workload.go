@@ -15,26 +15,26 @@ import (
 // Kind answers four questions: which members are desired, who creates a pod, what a deleted pod comes back as, and whether an
 // approved delete may still be sent.
 type Kind interface {
-	// Indices are the wanted ones, ascending; known is false when they cannot be read. top is the end of the indices in use.
+	// Indices returns the wanted indices, ascending; known is false if they cannot be read. top is the highest index in use, plus one.
 	Indices(set *v1alpha1.LiStatefulSet, top int32) (indices []int32, known bool)
-	// Member is what is wanted of one of them.
+	// Member returns the PodIndex entry for one wanted index.
 	Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIndex
-	// RollsOut says whether a new template reaches the index without another cause, such as a drain.
+	// RollsOut reports whether a new template reaches the index without another cause, such as a drain.
 	RollsOut(set *v1alpha1.LiStatefulSet, index int32) bool
 
-	// Creates says whether the operator creates the pods. Whoever does also chooses their names and nodes, lets them join, and
-	// has their claims and Services.
+	// Creates reports whether the operator creates the pods. Their creator also chooses their names and nodes, lets them join, and
+	// manages their PVCs and Services.
 	Creates() bool
 	// Step plans what to do about one pod.
 	Step(in statefulpod.Input) statefulpod.Plan
 
-	// ComesBackAt is the revision that the pod has after a delete.
+	// ComesBackAt returns the revision that the pod has after a delete.
 	ComesBackAt(set *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod) string
-	// NextPod is the Pod that would be made of the pod's Revision, which may be nil; nil when that cannot be known. others are the
+	// NextPod returns the Pod that would be created from the Revision, or nil if that cannot be known. revision may be nil. others are the
 	// Pods of the application.
 	NextPod(pod *v1alpha1.StatefulPod, revision *v1alpha1.Revision, others []corev1.Pod) (*corev1.Pod, unknownfields.Fields, error)
 
-	// MayDelete is the last check before the Pod, or its claims, are deleted: whether that still has the approved effect.
+	// MayDelete reports whether deleting the Pod, or its PVCs, still has the approved effect. It is the last check before the delete.
 	MayDelete(live Live, pod *v1alpha1.StatefulPod, present *corev1.Pod) (bool, error)
 }
 
@@ -56,7 +56,7 @@ type Live interface {
 	Claim(name string) (*corev1.PersistentVolumeClaim, error)
 }
 
-// Of is the kind of a set. A nil set is no stand-in.
+// Of returns the Kind of a set. A nil set counts as no stand-in.
 func Of(set *v1alpha1.LiStatefulSet) Kind {
 	if set.StandsIn() {
 		return guarded{}
@@ -64,7 +64,7 @@ func Of(set *v1alpha1.LiStatefulSet) Kind {
 	return own{}
 }
 
-// OfPod is the kind of the set that a StatefulPod was made for.
+// OfPod returns the Kind of the set that a StatefulPod was created for.
 func OfPod(pod *v1alpha1.StatefulPod) Kind {
 	if pod.Spec.Guarded {
 		return guarded{}
@@ -88,15 +88,16 @@ type Facts struct {
 	Selector *metav1.LabelSelector
 	// Hold is the value of the label assent.dev/guard.
 	Hold v1alpha1.Hold
-	// Refused is what the API server does not let the guard do, and Problem what the workload asks for and does not get.
+	// Refused is the API server's refusal of a write by the guard controller. Problem is a setting of the workload that has no effect.
 	Refused, Problem string
-	// Observed: nothing is held, and the pods have no StatefulPods. Suspended: that is for a suspension, and not for mode Observe.
+	// Observed is true if no step needs an approval, and the pods have no StatefulPods. Suspended is true if that is because of
+	// a suspension, and not of mode Observe.
 	Observed, Suspended bool
 	// DrainsPass and RolloutsPass are true if the Policy's spec.holds leaves those steps out.
 	DrainsPass, RolloutsPass bool
 }
 
-// FactsOf has only a Kind for a set that is no stand-in.
+// FactsOf returns the facts of a stand-in. For any other set, only Kind is set.
 func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
 	if !set.StandsIn() {
 		return Facts{Kind: "LiStatefulSet"}

@@ -151,6 +151,6 @@ func TestShows(t *testing.T) {
 		"db": true, "library/db:latest": true, "docker.io/db": true, "db:2@sha256:1f": true,
 		"db:2": false, "mirror/db": false, "db@sha256:2e": false,
 	} {
-		require.Equal(t, want, shows(s, image), image)
+		require.Equal(t, want, showsImage(s, image), image)
 	}
 }
