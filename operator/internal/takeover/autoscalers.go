@@ -6,7 +6,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// autoscalersOf lists those that scale the old or the new owner.
+// autoscalersOf returns the HorizontalPodAutoscalers that scale the old or the new owner.
 func autoscalersOf(v *view) []*autoscalingv2.HorizontalPodAutoscaler {
 	var found []*autoscalingv2.HorizontalPodAutoscaler
 	for i := range v.autoscalers.Items {
@@ -19,13 +19,13 @@ func autoscalersOf(v *view) []*autoscalingv2.HorizontalPodAutoscaler {
 	return found
 }
 
-func retarget(a *autoscalingv2.HorizontalPodAutoscaler, owner client.Object) {
+func retargetAutoscaler(a *autoscalingv2.HorizontalPodAutoscaler, owner client.Object) {
 	a.Spec.ScaleTargetRef.APIVersion, a.Spec.ScaleTargetRef.Kind = typeOf(owner).ToAPIVersionAndKind()
 }
 
 func retargetAutoscalers(v *view, owner client.Object) (writes []write) {
 	for _, a := range autoscalersOf(v) {
-		writes = append(writes, patch(a, func(a *autoscalingv2.HorizontalPodAutoscaler) { retarget(a, owner) })...)
+		writes = append(writes, patchWrites(a, func(a *autoscalingv2.HorizontalPodAutoscaler) { retargetAutoscaler(a, owner) })...)
 	}
 	return writes
 }

@@ -14,18 +14,18 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// report is what a person hears before a move: why it is refused and what to do instead, or what will change.
+// report collects what the user is told before a move: refusals, which say what to do instead, and notes on what will change.
 type report struct{ refusals, notes []string }
 
-func (r *report) refuse(format string, args ...any) {
+func (r *report) addRefusal(format string, args ...any) {
 	r.refusals = append(r.refusals, fmt.Sprintf(format, args...))
 }
 
-func (r *report) note(format string, args ...any) {
+func (r *report) addNote(format string, args ...any) {
 	r.notes = append(r.notes, fmt.Sprintf(format, args...))
 }
 
-// deliveryMarks are how tools that undo a deletion within minutes mark their objects.
+// deliveryMarks are the labels and annotations of GitOps tools, which recreate a deleted object within minutes.
 var deliveryMarks = []struct{ tool, verb, key string }{
 	{"Argo CD", "annotate", "argocd.argoproj.io/tracking-id"},
 	{"Argo CD", "label", "argocd.argoproj.io/instance"},
@@ -33,59 +33,62 @@ var deliveryMarks = []struct{ tool, verb, key string }{
 	{"Flux", "label", "helm.toolkit.fluxcd.io/name"},
 }
 
-// checkOldOwner has the checks that both directions share.
+// checkOldOwner runs the checks that both directions share.
 func checkOldOwner(v *view, old client.Object, r *report) {
 	checkManagers(old, r)
 	checkSelectors(v, r)
 	if v.set != nil && v.statefulSet != nil {
-		r.refuse("both a StatefulSet and a LiStatefulSet are named %s; see that the one without pods owns no PVC, and delete it", v.name)
+		r.addRefusal("both a StatefulSet and a LiStatefulSet are named %s; see that the one without pods owns no PVC, and delete it", v.name)
 	}
 	for i := range v.operations.Items {
 		if o := &v.operations.Items[i]; !o.Ended() {
-			r.refuse("Operation %s has not ended; wait for it, or undo what caused it (kubectl get op says what it waits for)", o.Name)
+			r.addRefusal("Operation %s has not ended; wait for it, or undo what caused it (kubectl get op says what it waits for)", o.Name)
 		}
 	}
 	for _, a := range autoscalersOf(v) {
 		if owner := metav1.GetControllerOf(a); owner != nil {
-			r.refuse("%s %s scales it; delete that, and create it again for the new kind afterwards", owner.Kind, owner.Name)
+			r.addRefusal("%s %s scales it; delete that, and create it again for the new kind afterwards", owner.Kind, owner.Name)
 		}
-		r.note("%s will scale the new kind. The YAML has no replicas.", describe(a))
+		r.addNote("%s will scale the new kind. The YAML has no replicas.", kindAndName(a))
 	}
 }
 
-// checkManagers finds who would make the old owner again, or acts on its deletion.
+// checkManagers reports owners, finalizers and tools that would recreate the old owner, or act on its deletion.
 func checkManagers(old client.Object, r *report) {
 	if old.GetDeletionTimestamp() != nil {
-		r.refuse("%s is being deleted; create it again once it is gone", describe(old))
+		r.addRefusal("%s is being deleted; create it again once it is gone", kindAndName(old))
 	}
 	for _, owner := range old.GetOwnerReferences() {
-		r.refuse("%s %s owns it and would recreate it; leave it as it is (a StatefulSet can be guarded by a label), "+
+		r.addRefusal("%s %s owns it and would recreate it; leave it as it is (a StatefulSet can be guarded by a label), "+
 			"or delete that owner with --cascade=orphan", owner.Kind, owner.Name)
 	}
 	for _, f := range old.GetFinalizers() {
 		if f != finalizer {
-			r.refuse("metadata.finalizers: %s would clean up after it while its pods run; have that finalizer removed", f)
+			r.addRefusal("metadata.finalizers: %s would clean up after it while its pods run; have that finalizer removed", f)
 		}
 	}
-	marks := merged(old.GetLabels(), old.GetAnnotations())
+	marks := mergeMaps(old.GetLabels(), old.GetAnnotations())
 	for _, m := range deliveryMarks {
 		if marks[m.key] != "" {
-			r.refuse("%s would recreate it; suspend its sync until the new YAML is in Git, then confirm that: kubectl -n %s %s %s %s %s-",
+			r.addRefusal("%s would recreate it; suspend its sync until the new YAML is in Git, then confirm that: kubectl -n %s %s %s %s %s-",
 				m.tool, old.GetNamespace(), m.verb, strings.ToLower(kindOf(old)), old.GetName(), m.key)
 		}
 	}
 	if release := marks["meta.helm.sh/release-name"]; release != "" {
-		r.note("Helm would recreate %s: put the YAML in its place in the chart before you upgrade or roll back release %s.", describe(old), release)
+		r.addNote("Helm would recreate %s: put the YAML in its place in the chart before you upgrade or roll back release %s.", kindAndName(old), release)
 	}
 }
 
-// checkSelectors finds who would lose the pods when the operator's labels come off them.
+// checkSelectors refuses the move if a Service or NetworkPolicy would no longer select the pods once they lose the operator's labels.
 func checkSelectors(v *view, r *report) {
 	check := func(o client.Object, s *metav1.LabelSelector) {
 		owner := metav1.GetControllerOf(o)
-		loses := func(p corev1.Pod) bool { return selects(s, p.Labels) && !selects(s, foreign(p.Labels)) }
-		if (owner == nil || owner.Kind != setKind.Kind) && slices.ContainsFunc(v.pods.Items, loses) {
-			r.refuse("%s selects the pods by a label under %s, which they lose in the move; select by another label of the template", describe(o), reservedPrefix)
+		loses := func(p corev1.Pod) bool {
+			return selectorMatches(s, p.Labels) && !selectorMatches(s, withoutReservedKeys(p.Labels))
+		}
+		ownedBySet := owner != nil && owner.Kind == setKind.Kind
+		if !ownedBySet && slices.ContainsFunc(v.pods.Items, loses) {
+			r.addRefusal("%s selects the pods by a label under %s, which they lose in the move; select by another label of the template", kindAndName(o), reservedPrefix)
 		}
 	}
 	for _, s := range v.services.Items {
@@ -106,27 +109,29 @@ func checkSelectors(v *view, r *report) {
 	r.refusals = slices.Compact(r.refusals)
 }
 
-// checkPod returns the pod if it stays and has that controller. Its claims must stay, too.
-func checkPod(v *view, name string, controller client.Object, claims []v1alpha1.VolumeClaimTemplate, r *report) *corev1.Pod {
-	pod := named(v.pods.Items, name)
+// checkPod returns the named pod if it is running or pending under that controller. Otherwise it adds a refusal and returns nil.
+// It also adds a refusal for each of the pod's PVCs that would not outlast the move.
+func checkPod(v *view, name string, controller client.Object, pvcs []v1alpha1.VolumeClaimTemplate, r *report) *corev1.Pod {
+	pod := findByName(v.pods.Items, name)
 	switch {
 	case pod == nil || pod.DeletionTimestamp != nil || statefulpod.Terminal(pod):
-		r.refuse("pod %s is missing or ends; wait until it is back, or lower replicas", name)
+		r.addRefusal("pod %s is missing or ends; wait until it is back, or lower replicas", name)
 		return nil
 	case !metav1.IsControlledBy(pod, controller):
-		r.refuse("pod %s does not belong to %s; delete the pod if nobody needs it", name, describe(controller))
+		r.addRefusal("pod %s does not belong to %s; delete the pod if nobody needs it", name, kindAndName(controller))
 		return nil
 	}
-	for i := range claims {
-		claimName := v1alpha1.ClaimName(claims[i].Name, name)
+	for i := range pvcs {
+		pvcName := v1alpha1.ClaimName(pvcs[i].Name, name)
 		mounted := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == claimName
+			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == pvcName
 		})
-		switch claim := named(v.claims.Items, claimName); {
-		case claim == nil || claim.DeletionTimestamp != nil || !mounted:
-			r.refuse("PVC %s is missing, being deleted or not used by its pod; save the data, then delete pod %s so that it is recreated", claimName, name)
-		case slices.ContainsFunc(claim.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Pod" }):
-			r.refuse("PVC %s would be deleted with the Pod that owns it; remove that entry of its metadata.ownerReferences", claimName)
+		pvc := findByName(v.pvcs.Items, pvcName)
+		switch {
+		case pvc == nil || pvc.DeletionTimestamp != nil || !mounted:
+			r.addRefusal("PVC %s is missing, being deleted or not used by its pod; save the data, then delete pod %s so that it is recreated", pvcName, name)
+		case slices.ContainsFunc(pvc.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Pod" }):
+			r.addRefusal("PVC %s would be deleted with the Pod that owns it; remove that entry of its metadata.ownerReferences", pvcName)
 		}
 	}
 	return pod

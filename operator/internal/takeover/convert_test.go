@@ -38,7 +38,7 @@ func withPods() *view {
 		add(&v.pods.Items, fmt.Sprintf(`{metadata: {name: %s, ownerReferences: [{uid: u, controller: true}],
   labels: {app: db, controller-revision-hash: r1, assent.dev/revision: r1, assent.dev/set: db}},
   spec: {subdomain: peers, volumes: [{persistentVolumeClaim: {claimName: data-%[1]s}}]}}`, name))
-		add(&v.claims.Items, "metadata: {name: data-"+name+"}")
+		add(&v.pvcs.Items, "metadata: {name: data-"+name+"}")
 	}
 	return v
 }
@@ -78,7 +78,7 @@ status: {updateRevision: r1-without-restart-mark}`)
 func converted(t *testing.T, d direction, v *view) (j *journal, notes string) {
 	t.Helper()
 	r := &report{}
-	j, err := d.convert(v, r)
+	j, err := d.toJournal(v, r)
 	require.NoError(t, err)
 	require.Empty(t, r.refusals)
 	return j, strings.Join(r.notes, "\n")
@@ -89,7 +89,7 @@ func requireRefusals(t *testing.T, d direction, start func() *view, cases map[st
 		t.Run(want, func(t *testing.T) {
 			v, r := start(), &report{}
 			change(v)
-			_, err := d.convert(v, r)
+			_, err := d.toJournal(v, r)
 			require.NoError(t, err)
 			require.Len(t, r.refusals, 1)
 			require.Contains(t, r.refusals[0], want)
@@ -127,9 +127,9 @@ metadata: {labels: {app.kubernetes.io/instance: shop}, annotations: {meta.helm.s
 spec:
   updateStrategy: {type: OnDelete}
   template: {metadata: {labels: {assent.dev/policy: etcd}, annotations: {assent.dev/kafka-port: "9093"}}, spec: {hostname: ignored, subdomain: ignored}}`)
-	add(&v.budgets.Items, "spec: {maxUnavailable: 1, selector: {matchLabels: {app: db}}}")
+	add(&v.pdbs.Items, "spec: {maxUnavailable: 1, selector: {matchLabels: {app: db}}}")
 	for _, claim := range []string{"data-db-5, labels: {app: db}", "data-db-6", "data-db-1-copy, labels: {app: db}", "data-db-01, labels: {app: db}"} {
-		add(&v.claims.Items, "metadata: {name: "+claim+"}")
+		add(&v.pvcs.Items, "metadata: {name: "+claim+"}")
 	}
 	j, notes := converted(t, takeOver{policy: "kafka"}, v)
 	require.Equal(t, edit(&v1alpha1.LiStatefulSetSpec{}, `
@@ -148,7 +148,7 @@ retention: {whenScaled: Delete, whenDeleted: Retain}
 template: {metadata: {annotations: {assent.dev/kafka-port: "9093"}, labels: {app: db}}, spec: {containers: [{name: main, resources: {}}]}}
 volumeClaimTemplates: [{name: data, labels: {backup: daily, app: db}}]`), &j.Set.Spec)
 	require.Equal(t, map[string]string{"team": "a"}, j.Set.Labels)
-	require.Equal(t, map[string]int32{"data-db-1": 1, "data-db-2": 2, "data-db-5": 5}, j.Claims)
+	require.Equal(t, map[string]int32{"data-db-1": 1, "data-db-2": 2, "data-db-5": 5}, j.PVCs)
 	for _, want := range []string{"roll back release shop", "The template loses assent.dev/policy", "PodDisruptionBudget  stays"} {
 		require.Contains(t, notes, want)
 	}
@@ -160,7 +160,7 @@ func TestASetThatNeverWasAStatefulSetKeepsItsVariablesAndHearsWhatItLoses(t *tes
 	edit(v.set, "spec: {update: InPlaceIfPossible, template: {spec: {containers: [{name: main, env: [{name: ID, value: $(ASSENT_INDEX)}]}]}}}")
 	j, notes := converted(t, giveBack{}, v)
 	s := j.StatefulSet.Spec
-	require.True(t, selects(s.Selector, s.Template.Labels))
+	require.True(t, selectorMatches(s.Selector, s.Template.Labels))
 	require.Equal(t, appsv1.ParallelPodManagement, s.PodManagementPolicy)
 	env := s.Template.Spec.Containers[0].Env
 	require.Equal(t, "metadata.labels['apps.kubernetes.io/pod-index']", env[0].ValueFrom.FieldRef.FieldPath)
@@ -217,15 +217,15 @@ func TestGiveBackRefuses(t *testing.T) {
 func TestBothDirectionsRefuseWithAllReasonsAtOnce(t *testing.T) {
 	for d, v := range map[direction]*view{takeOver{}: withStatefulSet(), giveBack{}: withSet()} {
 		add(&v.operations.Items, "{metadata: {name: drain, ownerReferences: [{}]}, spec: {instances: [{}]}}")
-		add(&v.claims.Items[0].OwnerReferences, "kind: Pod")
-		v.claims.Items[1].DeletionTimestamp = &metav1.Time{}
+		add(&v.pvcs.Items[0].OwnerReferences, "kind: Pod")
+		v.pvcs.Items[1].DeletionTimestamp = &metav1.Time{}
 		add(&v.services.Items, "{metadata: {name: mine}, spec: {selector: {assent.dev/set: db}}}")
 		add(&v.networkPolicies.Items,
 			"{metadata: {name: peers}, spec: {ingress: [{from: [{podSelector: {matchLabels: {assent.dev/set: db}}}]}]}}")
 		add(&v.autoscalers.Items, `{metadata: {ownerReferences: [{kind: ScaledObject, controller: true}]},
   spec: {scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: db}}}`)
 		r := &report{}
-		_, err := d.convert(v, r)
+		_, err := d.toJournal(v, r)
 		require.NoError(t, err)
 		want := []string{"Service mine", "NetworkPolicy peers", "Operation drain", "ScaledObject", "data-db-1 would be deleted", "data-db-2 is missing"}
 		require.Len(t, r.refusals, len(want))
@@ -262,10 +262,10 @@ func TestUnknownFieldsOfTemplatesGoThereAndBack(t *testing.T) {
 	scheme := runtime.NewScheme()
 	require.NoError(t, errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)))
 	c := fake.NewClientBuilder().WithScheme(scheme).Build()
-	writes, err := back.store(second)
+	writes, err := back.storeWrites(second)
 	require.NoError(t, err)
 	require.NoError(t, writes[0].do(t.Context(), c))
-	later, err := look(t.Context(), c, "", "db")
+	later, err := readView(t.Context(), c, "", "db")
 	require.NoError(t, err)
 	next, err := giveBack{}.handOver(later)
 	require.NoError(t, err)
@@ -277,7 +277,7 @@ func TestUnknownFieldsOfTemplatesGoThereAndBack(t *testing.T) {
 			return err
 		},
 	})))
-	require.NoError(t, printManifests(&printed, later, later.journal.target()))
+	require.NoError(t, printManifests(&printed, later, later.journal.newOwner()))
 	for _, text := range []string{sent.String(), printed.String()} {
 		require.Contains(t, text, "future: 1")
 		require.Contains(t, text, "later: {}")

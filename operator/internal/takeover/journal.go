@@ -26,9 +26,9 @@ type journal struct {
 	// Templates are those of the StatefulSet as written, if they have unknown fields.
 	Templates json.RawMessage `json:"templates,omitempty"`
 
-	// Claims of the old StatefulSet, with their indices.
-	Claims map[string]int32 `json:"claims,omitempty"`
-	// History names its ControllerRevisions, which nobody would collect.
+	// PVCs has the index of each PVC of the old StatefulSet, by name.
+	PVCs map[string]int32 `json:"claims,omitempty"`
+	// History names the old StatefulSet's ControllerRevisions, which the garbage collector would leave behind.
 	History []string `json:"history,omitempty"`
 	// TakenDownAt is what its guard knew of each pod. Policies that limit the pace read it.
 	TakenDownAt map[string][]metav1.MicroTime `json:"takenDownAt,omitempty"`
@@ -36,7 +36,7 @@ type journal struct {
 
 func journalName(set string) string { return set + "-assent-move" }
 
-func (j *journal) target() client.Object {
+func (j *journal) newOwner() client.Object {
 	if j.Set != nil {
 		return j.Set
 	}
@@ -46,21 +46,23 @@ func (j *journal) target() client.Object {
 func readJournal(stored *corev1.ConfigMap) (*journal, error) {
 	j := &journal{}
 	err := json.Unmarshal([]byte(stored.Data[journalKey]), j)
-	if err != nil || !(j.Command == commandTakeOver && j.Set != nil || j.Command == commandGiveBack && j.StatefulSet != nil) {
+	isTakeOver := j.Command == commandTakeOver && j.Set != nil
+	isGiveBack := j.Command == commandGiveBack && j.StatefulSet != nil
+	if err != nil || !(isTakeOver || isGiveBack) {
 		return nil, fmt.Errorf("the ConfigMap %s is not as this command writes it; undo the edit, or rename it if it is yours", stored.Name)
 	}
 	return j, nil
 }
 
-// store writes the journal unless the cluster has the same.
-func (j *journal) store(v *view) ([]write, error) {
+// storeWrites returns the write that stores the journal, or none if the stored one is the same.
+func (j *journal) storeWrites(v *view) ([]write, error) {
 	text, err := json.Marshal(j)
 	if err != nil {
 		return nil, fmt.Errorf("writing the journal: %w", err)
 	}
 	data := map[string]string{journalKey: string(text)}
-	if v.stored != nil {
-		return patch(v.stored, func(m *corev1.ConfigMap) { m.Data = data }), nil
+	if v.journalConfigMap != nil {
+		return patchWrites(v.journalConfigMap, func(m *corev1.ConfigMap) { m.Data = data }), nil
 	}
-	return []write{create(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: v.namespace, Name: journalName(v.name)}, Data: data})}, nil
+	return []write{createWrite(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: v.namespace, Name: journalName(v.name)}, Data: data})}, nil
 }

@@ -20,20 +20,20 @@ const (
 	annotationOrigin = "assent.dev/taken-over"
 )
 
-// origin is what a StatefulSet had and a LiStatefulSet has no field for. With it, the first manifest applies
-// again after the way back.
+// origin records what a StatefulSet had and a LiStatefulSet has no field for. With it, the original manifest can be applied
+// again after give-back.
 type origin struct {
 	Selector *metav1.LabelSelector `json:"selector"`
-	// ClaimLabels are the keys that each claim template got from the selector.
-	ClaimLabels map[string][]string `json:"claimLabels,omitempty"`
+	// PVCLabels are the label keys that each PVC template got from the selector.
+	PVCLabels map[string][]string `json:"claimLabels,omitempty"`
 	// NoService: serviceName was empty.
 	NoService bool `json:"noService,omitempty"`
 	// OnDelete was the update strategy.
 	OnDelete bool `json:"onDelete,omitempty"`
 	// Rolling was the update strategy, if that was of the type RollingUpdate.
 	Rolling *appsv1.StatefulSetUpdateStrategy `json:"rolling,omitempty"`
-	// Claims has of each claim template the labels that the selector overwrote, and metadata such as a namespace.
-	Claims map[string]metav1.ObjectMeta `json:"claims,omitempty"`
+	// PVCs has, for each PVC template, the labels that the selector overwrote, and other metadata such as a namespace.
+	PVCs map[string]metav1.ObjectMeta `json:"claims,omitempty"`
 	// Template has the fields that the pod template lost.
 	Template lostOfTemplate `json:"template,omitzero"`
 }
@@ -47,31 +47,34 @@ type lostOfTemplate struct {
 	Annotations map[string]string `json:"annotations,omitempty"`
 }
 
-// lacking copies the entries of all that kept does not have, or has with another value.
-func lacking(all, kept map[string]string) map[string]string {
-	rest := maps.Clone(all)
-	maps.DeleteFunc(rest, func(k, v string) bool { have, found := kept[k]; return found && have == v })
-	return rest
+// entriesNotIn copies the entries of all that kept does not have, or has with another value.
+func entriesNotIn(all, kept map[string]string) map[string]string {
+	remaining := maps.Clone(all)
+	maps.DeleteFunc(remaining, func(k, v string) bool {
+		have, found := kept[k]
+		return found && have == v
+	})
+	return remaining
 }
 
-// foreign copies labels or annotations without the operator's.
-func foreign(all map[string]string) map[string]string {
-	rest := maps.Clone(all)
-	maps.DeleteFunc(rest, func(k, _ string) bool { return strings.HasPrefix(k, reservedPrefix) })
-	return rest
+// withoutReservedKeys copies labels or annotations without the operator's.
+func withoutReservedKeys(all map[string]string) map[string]string {
+	remaining := maps.Clone(all)
+	maps.DeleteFunc(remaining, func(k, _ string) bool { return strings.HasPrefix(k, reservedPrefix) })
+	return remaining
 }
 
 // usersAnnotations copies a pod's annotations without the operator's. The settings of collectors stay.
 func usersAnnotations(all map[string]string) map[string]string {
-	rest := maps.Clone(all)
-	maps.DeleteFunc(rest, func(k, _ string) bool { return strings.HasPrefix(k, reservedPrefix) && !v1alpha1.IsSetting(k) })
-	return rest
+	remaining := maps.Clone(all)
+	maps.DeleteFunc(remaining, func(k, _ string) bool { return strings.HasPrefix(k, reservedPrefix) && !v1alpha1.IsSetting(k) })
+	return remaining
 }
 
-// merged is a new map, never nil. Of a key in both, over has the value.
-func merged(under, over map[string]string) map[string]string { return labels.Merge(under, over) }
+// mergeMaps returns a new map, never nil. For a key in both maps, the value of over wins.
+func mergeMaps(under, over map[string]string) map[string]string { return labels.Merge(under, over) }
 
-func selects(s *metav1.LabelSelector, of map[string]string) bool {
+func selectorMatches(s *metav1.LabelSelector, of map[string]string) bool {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	return err == nil && selector.Matches(labels.Set(of))
 }

@@ -27,7 +27,7 @@ var (
 	setKind         = v1alpha1.GroupVersion.WithKind("LiStatefulSet")
 )
 
-// typeOf knows the four kinds that are printed.
+// typeOf returns the group, version and kind of an object of one of the four kinds that are printed.
 func typeOf(o client.Object) schema.GroupVersionKind {
 	switch o.(type) {
 	case *appsv1.StatefulSet:
@@ -45,33 +45,33 @@ func printManifests(out io.Writer, v *view, owner client.Object) error {
 	all := []client.Object{owner}
 	for _, a := range autoscalersOf(v) {
 		a = a.DeepCopy()
-		retarget(a, owner)
+		retargetAutoscaler(a, owner)
 		all = append(all, a)
 	}
 	if typeOf(owner) == statefulSetKind {
 		all = append(all, servicesForGit(v)...)
 	}
 	for _, o := range all {
-		m, err := manifest(v, o)
+		m, err := toManifest(v, o)
 		if err != nil {
 			return err
 		}
 		text, err := yaml.Marshal(m.Object)
 		if err != nil {
-			return fmt.Errorf("printing %s: %w", describe(o), err)
+			return fmt.Errorf("printing %s: %w", kindAndName(o), err)
 		}
 		if _, err := fmt.Fprintf(out, "---\n%s", text); err != nil {
-			return fmt.Errorf("printing %s: %w", describe(o), err)
+			return fmt.Errorf("printing %s: %w", kindAndName(o), err)
 		}
 	}
 	return nil
 }
 
-// manifest is an object without what the API server or an autoscaler writes.
-func manifest(v *view, o client.Object) (*unstructured.Unstructured, error) {
+// toManifest returns the object as it belongs into Git, without the fields that the API server or an autoscaler writes.
+func toManifest(v *view, o client.Object) (*unstructured.Unstructured, error) {
 	all, err := v.unknownOf(o).AddTo(o)
 	if err != nil {
-		return nil, fmt.Errorf("converting %s: %w", describe(o), err)
+		return nil, fmt.Errorf("converting %s: %w", kindAndName(o), err)
 	}
 	m := &unstructured.Unstructured{Object: map[string]any{"spec": all["spec"]}}
 	m.SetGroupVersionKind(typeOf(o))
@@ -81,7 +81,8 @@ func manifest(v *view, o client.Object) (*unstructured.Unstructured, error) {
 		m.SetLabels(o.GetLabels())
 	}
 	annotations := maps.Clone(o.GetAnnotations())
-	if delete(annotations, corev1.LastAppliedConfigAnnotation); len(annotations) > 0 {
+	delete(annotations, corev1.LastAppliedConfigAnnotation)
+	if len(annotations) > 0 {
 		m.SetAnnotations(annotations)
 	}
 	if len(autoscalersOf(v)) > 0 {
@@ -90,26 +91,26 @@ func manifest(v *view, o client.Object) (*unstructured.Unstructured, error) {
 	return m, nil
 }
 
-// asApplied is the new owner as kubectl apply would create it from the printed YAML.
+// asApplied returns the new owner as kubectl apply would create it from the printed YAML.
 func asApplied[T client.Object](v *view, o T) (T, error) {
-	m, err := manifest(v, o)
+	m, err := toManifest(v, o)
 	if err != nil {
 		return o, err
 	}
-	m.SetAnnotations(merged(m.GetAnnotations(), nil)) // kubectl records the map even when it is empty
+	m.SetAnnotations(mergeMaps(m.GetAnnotations(), nil)) // kubectl records the map even when it is empty
 	text, err := json.Marshal(m.Object)
 	if err != nil {
-		return o, fmt.Errorf("converting %s: %w", describe(o), err)
+		return o, fmt.Errorf("converting %s: %w", kindAndName(o), err)
 	}
 	next := o.DeepCopyObject().(T)
-	next.SetAnnotations(merged(o.GetAnnotations(), map[string]string{corev1.LastAppliedConfigAnnotation: string(text) + "\n"}))
+	next.SetAnnotations(mergeMaps(o.GetAnnotations(), map[string]string{corev1.LastAppliedConfigAnnotation: string(text) + "\n"}))
 	return next, nil
 }
 
-// inherited is the metadata that the new owner takes from the old one. Argo CD (tracking by label) and kubectl apply
-// --prune delete what has their label and is not in Git, so those labels stay behind.
-func inherited(old metav1.Object) metav1.ObjectMeta {
-	m := metav1.ObjectMeta{Namespace: old.GetNamespace(), Name: old.GetName(), Labels: foreign(old.GetLabels()), Annotations: foreign(old.GetAnnotations())}
+// inheritedMetadata returns the metadata that the new owner takes from the old one. It drops the labels of Argo CD (tracking by label) and
+// kubectl apply --prune, which delete every object that has their label and is not in Git.
+func inheritedMetadata(old metav1.Object) metav1.ObjectMeta {
+	m := metav1.ObjectMeta{Namespace: old.GetNamespace(), Name: old.GetName(), Labels: withoutReservedKeys(old.GetLabels()), Annotations: withoutReservedKeys(old.GetAnnotations())}
 	delete(m.Labels, "app.kubernetes.io/instance")
 	delete(m.Labels, "applyset.kubernetes.io/part-of")
 	delete(m.Annotations, corev1.LastAppliedConfigAnnotation)

@@ -11,18 +11,19 @@ import (
 	"assent.dev/assent/operator/internal/model/admission"
 )
 
-// askOperator finds out whether the operator runs and its ACM has the set's policy, while the StatefulSet still brings lost
-// pods back. It returns who has yet to answer.
-func (m *move) askOperator(ctx context.Context, set *v1alpha1.LiStatefulSet, r *report) (waitsFor string) {
+// checkOperatorAndPolicy checks by a dry run that the operator runs, and that its ACM has the set's policy. It does so while the StatefulSet
+// still recreates lost pods. It returns what the move has to wait for, or "".
+func (m *move) checkOperatorAndPolicy(ctx context.Context, set *v1alpha1.LiStatefulSet, r *report) (waitsFor string) {
 	probe := set.DeepCopy()
 	metav1.SetMetaDataAnnotation(&probe.ObjectMeta, admission.AnnotationFindPolicy, "")
 	answer := ""
 	if err := m.Client.Create(ctx, probe, client.DryRunAll); err != nil {
 		answer = err.Error()
 	}
-	switch _, why, missing := strings.Cut(answer, admission.PolicyMissing); {
+	_, why, missing := strings.Cut(answer, admission.PolicyMissing)
+	switch {
 	case missing:
-		r.refuse("policy %s: %s", set.Spec.Policy, why)
+		r.addRefusal("policy %s: %s", set.Spec.Policy, why)
 	case strings.Contains(answer, admission.PolicyUnanswered):
 		return "the ACM to say that it has the policy; nothing is changed before"
 	case !strings.Contains(answer, admission.PolicyFound):

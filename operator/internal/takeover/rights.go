@@ -8,7 +8,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 )
 
-// rights are the writes of both directions. A missing right to read shows at the first look. The admission plugin
+// rights are the writes of both directions. A missing right to read shows at the first read. The admission plugin
 // OwnerReferencesPermissionEnforcement lets only those change an object's owners who may delete the object.
 var rights = []struct{ group, resource, verbs string }{
 	{"", "configmaps", "create patch delete"},
@@ -25,7 +25,7 @@ var rights = []struct{ group, resource, verbs string }{
 	{"assent.dev", "statefulpods/finalizers", "update"},
 }
 
-// checkRights finds a missing right before the pods are without an owner.
+// checkRights returns an error if the user lacks a right, so that the move does not fail while the pods have no owner.
 func (m *move) checkRights(ctx context.Context) error {
 	var missing []string
 	for _, r := range rights {

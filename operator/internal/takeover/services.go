@@ -6,7 +6,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// ownServices lists those that the operator made for the set.
+// ownServices returns the Services that the operator created for the set.
 func ownServices(v *view) (own []*corev1.Service) {
 	for i := range v.services.Items {
 		if s := &v.services.Items[i]; v.set != nil && metav1.IsControlledBy(s, v.set) {
@@ -16,14 +16,14 @@ func ownServices(v *view) (own []*corev1.Service) {
 	return own
 }
 
-// releaseService lets one of the set's own Services outlive it, and select the pods of the StatefulSet.
+// releaseService changes one of the set's own Services so that it outlives the set, and selects the StatefulSet's pods.
 func releaseService(v *view, s *corev1.Service) {
-	release(s, v.set.UID)
+	releaseObject(s, v.set.UID)
 	s.Spec.Selector = map[string]string{labelName: v.name}
-	s.Labels = merged(s.Labels, s.Spec.Selector)
+	s.Labels = mergeMaps(s.Labels, s.Spec.Selector)
 }
 
-// servicesForGit are the released Services, and those still to be released, without what this cluster assigned to them.
+// servicesForGit returns the Services that are or will be released, without the IP addresses and families that this cluster assigned.
 func servicesForGit(v *view) (all []client.Object) {
 	for i := range v.services.Items {
 		s := v.services.Items[i].DeepCopy()
@@ -36,7 +36,8 @@ func servicesForGit(v *view) (all []client.Object) {
 		if s.Spec.ClusterIP != corev1.ClusterIPNone {
 			s.Spec.ClusterIP = ""
 		}
-		s.Spec.ClusterIPs, s.Spec.IPFamilies = nil, nil
+		s.Spec.ClusterIPs = nil
+		s.Spec.IPFamilies = nil
 		all = append(all, s)
 	}
 	return all

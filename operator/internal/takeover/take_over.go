@@ -21,17 +21,18 @@ const commandTakeOver = "take-over"
 // after a restore from a backup, and so never sees a pod missing.
 type takeOver struct{ policy string }
 
-func (takeOver) command() string { return commandTakeOver }
+func (takeOver) commandName() string { return commandTakeOver }
 
-func (takeOver) kinds() (from, to string) { return statefulSetKind.Kind, setKind.Kind }
+func (takeOver) ownerKinds() (from, to string) { return statefulSetKind.Kind, setKind.Kind }
 
-func (takeOver) owners(v *view) (from, to client.Object) { return v.owners() }
+func (takeOver) oldAndNewOwner(v *view) (from, to client.Object) { return v.existingOwners() }
 
-// retire leaves it to the garbage collector to take the StatefulSet off the owners of pods and claims.
-func (takeOver) retire(v *view) write {
-	return remove(v.statefulSet, client.PropagationPolicy(metav1.DeletePropagationOrphan))
+// deleteOldOwner deletes the StatefulSet with orphan propagation, so the garbage collector removes it as the owner of pods and PVCs.
+func (takeOver) deleteOldOwner(v *view) write {
+	return deleteWrite(v.statefulSet, client.PropagationPolicy(metav1.DeletePropagationOrphan))
 }
 
+// handOver deletes the stand-in, gives PVCs and pods to new StatefulPods, creates the set, and at last deletes the old ControllerRevisions.
 func (t takeOver) handOver(v *view) (step, error) {
 	set := v.journal.Set
 	switch {
@@ -40,8 +41,8 @@ func (t takeOver) handOver(v *view) (step, error) {
 	case v.statefulSet != nil:
 		return step{waitsFor: "Kubernetes to delete the StatefulSet and leave its pods"}, nil
 	case v.standIn != nil:
-		return step{writes: []write{remove(v.standIn)}}, nil
-	case v.set == nil && slices.ContainsFunc(v.children(), func(o client.Object) bool { return len(o.GetOwnerReferences()) > 0 }):
+		return step{writes: []write{deleteWrite(v.standIn)}}, nil
+	case v.set == nil && slices.ContainsFunc(v.operatorObjects(), func(o client.Object) bool { return len(o.GetOwnerReferences()) > 0 }):
 		return step{waitsFor: "Kubernetes to collect the guard's objects"}, nil
 	}
 	canonical, err := listatefulset.Canonical(set.Spec.Template.Raw)
@@ -50,12 +51,13 @@ func (t takeOver) handOver(v *view) (step, error) {
 	}
 	revision := listatefulset.NewRevision(set, canonical, 0)
 	revision.OwnerReferences = nil
-	if writes := slices.Concat(takeClaims(v), createChildren(v, revision), takePods(v, revision.Name)); len(writes) > 0 {
+	writes := slices.Concat(labelPVCs(v), createChildren(v, revision), takePods(v, revision.Name))
+	if len(writes) > 0 {
 		return step{writes: writes}, nil
 	}
 	if v.set == nil {
 		applied, err := asApplied(v, set)
-		return step{writes: []write{create(applied)}}, err
+		return step{writes: []write{createWrite(applied)}}, err
 	}
 	if !hasAllPods(v) {
 		return step{waitsFor: "the operator to adopt the pods (see kubectl get lss " + v.name + ")"}, nil
@@ -63,26 +65,27 @@ func (t takeOver) handOver(v *view) (step, error) {
 	var s step
 	for _, h := range v.history.Items {
 		if slices.Contains(v.journal.History, h.Name) && len(h.OwnerReferences) == 0 {
-			s.writes = append(s.writes, remove(&h))
+			s.writes = append(s.writes, deleteWrite(&h))
 		}
 	}
 	return s, nil
 }
 
-// identity is the labels that a pod, its claims and its StatefulPod share.
-func identity(set *v1alpha1.LiStatefulSet, index int32) map[string]string {
+// identityLabels returns the labels that a pod, its PVCs and its StatefulPod share.
+func identityLabels(set *v1alpha1.LiStatefulSet, index int32) map[string]string {
 	return map[string]string{
 		v1alpha1.LabelApplication: set.ApplicationName(), v1alpha1.LabelSet: set.Name,
 		v1alpha1.LabelIndex: strconv.Itoa(int(index)), v1alpha1.LabelIncarnation: "0",
 	}
 }
 
-// takeClaims drops the guard's label in the same patch: the operator strips whatever still has it.
-func takeClaims(v *view) (writes []write) {
-	for _, c := range v.claims.Items {
-		if index, ours := v.journal.Claims[c.Name]; ours {
-			writes = append(writes, patch(&c, func(c *corev1.PersistentVolumeClaim) {
-				c.Labels = merged(c.Labels, identity(v.journal.Set, index))
+// labelPVCs returns the patches that give the PVCs their identity labels. The same patch removes the guard's label, because the operator
+// strips its labels from every object that still has that one.
+func labelPVCs(v *view) (writes []write) {
+	for _, c := range v.pvcs.Items {
+		if index, ours := v.journal.PVCs[c.Name]; ours {
+			writes = append(writes, patchWrites(&c, func(c *corev1.PersistentVolumeClaim) {
+				c.Labels = mergeMaps(c.Labels, identityLabels(v.journal.Set, index))
 				delete(c.Labels, v1alpha1.LabelGuard)
 			})...)
 		}
@@ -90,22 +93,22 @@ func takeClaims(v *view) (writes []write) {
 	return writes
 }
 
-// createChildren stops once the set exists: it may have been scaled in since.
+// createChildren returns the writes that create the Revision and the StatefulPods. It returns none once the set exists, which may have been scaled in since.
 func createChildren(v *view, revision *v1alpha1.Revision) (writes []write) {
 	if v.set != nil {
 		return nil
 	}
-	if named(v.revisions.Items, revision.Name) == nil {
-		writes = append(writes, create(revision))
+	if findByName(v.revisions.Items, revision.Name) == nil {
+		writes = append(writes, createWrite(revision))
 	}
 	set := v.journal.Set
-	for _, name := range podsOf(set) {
-		if named(v.statefulPods.Items, name) != nil {
+	for _, name := range desiredPodNames(set) {
+		if findByName(v.statefulPods.Items, name) != nil {
 			continue
 		}
 		index := indexOf(set.Name, name)
 		s := &v1alpha1.StatefulPod{
-			ObjectMeta: metav1.ObjectMeta{Namespace: set.Namespace, Name: name, Labels: identity(set, index)},
+			ObjectMeta: metav1.ObjectMeta{Namespace: set.Namespace, Name: name, Labels: identityLabels(set, index)},
 			Spec: v1alpha1.StatefulPodSpec{
 				Set: set.Name, Application: set.ApplicationName(), Index: index, Revision: revision.Name, State: v1alpha1.Running,
 				Claims: set.Spec.VolumeClaimTemplates, MinReadySeconds: set.Spec.MinReadySeconds, Subdomain: set.GoverningService(),
@@ -113,27 +116,32 @@ func createChildren(v *view, revision *v1alpha1.Revision) (writes []write) {
 			},
 		}
 		s.Labels[v1alpha1.LabelBlock] = strconv.Itoa(int(index / v1alpha1.BlockSize))
-		writes = append(writes, create(s))
+		writes = append(writes, createWrite(s))
 	}
 	return writes
 }
 
-// takePods gives each Pod to its StatefulPod. A Pod that was lost meanwhile is made again once the set exists.
+// takePods returns the writes that make each StatefulPod the owner of its Pod. A Pod that was lost meanwhile is recreated once the set exists.
 func takePods(v *view, revision string) (writes []write) {
-	for _, name := range podsOf(v.journal.Set) {
-		s, pod := named(v.statefulPods.Items, name), named(v.pods.Items, name)
+	for _, name := range desiredPodNames(v.journal.Set) {
+		s := findByName(v.statefulPods.Items, name)
+		pod := findByName(v.pods.Items, name)
 		if s == nil {
 			continue
 		}
 		if !s.Status.EverAvailable {
 			writes = append(writes, markEverAvailable(s.DeepCopy()))
 		}
-		if pod == nil || metav1.GetControllerOf(pod) != nil && pod.Labels[v1alpha1.LabelSet] != "" && pod.Labels[v1alpha1.LabelGuard] == "" {
+		if pod == nil {
 			continue
 		}
-		writes = append(writes, patch(pod, func(p *corev1.Pod) {
-			release(p, s.UID)
-			p.Labels = merged(p.Labels, identity(v.journal.Set, s.Spec.Index))
+		alreadyTaken := metav1.GetControllerOf(pod) != nil && pod.Labels[v1alpha1.LabelSet] != "" && pod.Labels[v1alpha1.LabelGuard] == ""
+		if alreadyTaken {
+			continue
+		}
+		writes = append(writes, patchWrites(pod, func(p *corev1.Pod) {
+			releaseObject(p, s.UID)
+			p.Labels = mergeMaps(p.Labels, identityLabels(v.journal.Set, s.Spec.Index))
 			p.Labels[v1alpha1.LabelRevision] = revision
 			p.OwnerReferences = append(p.OwnerReferences, *metav1.NewControllerRef(s, v1alpha1.GroupVersion.WithKind("StatefulPod")))
 		})...)
@@ -141,17 +149,19 @@ func takePods(v *view, revision string) (writes []write) {
 	return writes
 }
 
-// markEverAvailable makes the hard cap count a pod that is not ready now. It would pass for one that never served.
+// markEverAvailable returns the write that sets status.everAvailable. Without it, the hard cap would not count a pod that is not ready now.
 func markEverAvailable(s *v1alpha1.StatefulPod) write {
-	return write{"patch the status of " + describe(s), func(ctx context.Context, c client.Client) error {
+	return write{"patch the status of " + kindAndName(s), func(ctx context.Context, c client.Client) error {
 		return c.Status().Patch(ctx, s, client.RawPatch(types.MergePatchType, []byte(`{"status":{"everAvailable":true}}`)))
 	}}
 }
 
+// hasAllPods reports whether the set has adopted all StatefulPods, and the operator has seen their Pods.
 func hasAllPods(v *view) bool {
 	for _, s := range v.statefulPods.Items {
-		pod := named(v.pods.Items, s.Name)
-		if !metav1.IsControlledBy(&s, v.set) || pod != nil && s.Status.PodUID != string(pod.UID) {
+		pod := findByName(v.pods.Items, s.Name)
+		podNotSeenYet := pod != nil && s.Status.PodUID != string(pod.UID)
+		if !metav1.IsControlledBy(&s, v.set) || podNotSeenYet {
 			return false
 		}
 	}

@@ -21,12 +21,14 @@ import (
 // longestName is the limit in the schema of LiStatefulSet.
 const longestName = 52
 
-func (t takeOver) convert(v *view, r *report) (*journal, error) {
+func (t takeOver) toJournal(v *view, r *report) (*journal, error) {
 	old := v.statefulSet
-	r.note("StatefulSet %s becomes a LiStatefulSet. Its pods and PVCs get new labels and owners. No pod restarts.", v.name)
-	policy, acm := t.policy, ""
+	r.addNote("StatefulSet %s becomes a LiStatefulSet. Its pods and PVCs get new labels and owners. No pod restarts.", v.name)
+	policy := t.policy
+	acm := ""
 	if policy == "" && guard.Targeted(v.standIn) {
-		policy, acm = v.standIn.Spec.Policy, v.standIn.Spec.ACM
+		policy = v.standIn.Spec.Policy
+		acm = v.standIn.Spec.ACM
 	}
 	set, err := toSet(old, policy, r)
 	if err != nil {
@@ -37,13 +39,13 @@ func (t takeOver) convert(v *view, r *report) (*journal, error) {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
 	}
 	if v.standIn != nil && v.standIn.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldPartial) {
-		r.refuse("Policy %s holds only some of its steps, and a LiStatefulSet holds all; if no operator runs the set, remove spec.holds first", v.standIn.Spec.Policy)
+		r.addRefusal("Policy %s holds only some of its steps, and a LiStatefulSet holds all; if no operator runs the set, remove spec.holds first", v.standIn.Spec.Policy)
 	}
 	checkOldOwner(v, old, r)
 	checkStatefulSet(v, r)
 	checkStatefulSetPods(v, set, r)
-	keepBudgets(v, set, r)
-	j := &journal{Command: commandTakeOver, From: old.UID, Set: set, Claims: claimsOf(v), TakenDownAt: map[string][]metav1.MicroTime{}}
+	avoidSecondPDB(v, set, r)
+	j := &journal{Command: commandTakeOver, From: old.UID, Set: set, PVCs: pvcIndices(v), TakenDownAt: map[string][]metav1.MicroTime{}}
 	for _, h := range v.history.Items {
 		if metav1.IsControlledBy(&h, old) {
 			j.History = append(j.History, h.Name)
@@ -57,10 +59,10 @@ func (t takeOver) convert(v *view, r *report) (*journal, error) {
 	return j, nil
 }
 
-// toSet is the LiStatefulSet that makes the same pods and claims as the StatefulSet.
+// toSet returns the LiStatefulSet that creates the same pods and PVCs as the StatefulSet.
 func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiStatefulSet, error) {
 	s := old.Spec.DeepCopy()
-	set := &v1alpha1.LiStatefulSet{ObjectMeta: inherited(old), Spec: v1alpha1.LiStatefulSetSpec{
+	set := &v1alpha1.LiStatefulSet{ObjectMeta: inheritedMetadata(old), Spec: v1alpha1.LiStatefulSetSpec{
 		Replicas: s.Replicas, ServiceName: s.ServiceName, PodManagementPolicy: s.PodManagementPolicy,
 		MinReadySeconds: s.MinReadySeconds, RevisionHistoryLimit: s.RevisionHistoryLimit, Identity: v1alpha1.IdentityIndex,
 	}}
@@ -74,12 +76,12 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 	from := toOrigin(s)
 	if from.NoService {
 		set.Spec.ServiceName = old.Name // without one the operator would make a Service, or stall at one that is not headless
-		r.note("There is no serviceName: pods that are created later get the subdomain %s.", old.Name)
+		r.addNote("There is no serviceName: pods that are created later get the subdomain %s.", old.Name)
 	}
-	// The StatefulSet controller adds the selector's labels to each claim (getPersistentVolumeClaims).
+	// The StatefulSet controller adds the selector's labels to each PVC (getPersistentVolumeClaims).
 	for _, c := range s.VolumeClaimTemplates {
 		set.Spec.VolumeClaimTemplates = append(set.Spec.VolumeClaimTemplates, v1alpha1.VolumeClaimTemplate{
-			Name: c.Name, Labels: merged(c.Labels, s.Selector.MatchLabels), Annotations: c.Annotations, Spec: c.Spec,
+			Name: c.Name, Labels: mergeMaps(c.Labels, s.Selector.MatchLabels), Annotations: c.Annotations, Spec: c.Spec,
 		})
 	}
 	text, err := json.Marshal(from)
@@ -91,16 +93,19 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 	return set, err
 }
 
-// toOrigin notes what toSet leaves out or overwrites.
+// toOrigin records what toSet leaves out or overwrites.
 func toOrigin(s *appsv1.StatefulSetSpec) origin {
 	t := &s.Template
 	from := origin{
-		Selector: s.Selector, ClaimLabels: map[string][]string{}, Claims: map[string]metav1.ObjectMeta{}, NoService: s.ServiceName == "",
+		Selector: s.Selector, PVCLabels: map[string][]string{}, PVCs: map[string]metav1.ObjectMeta{}, NoService: s.ServiceName == "",
 		OnDelete: s.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType,
 		Template: lostOfTemplate{Hostname: t.Spec.Hostname, Subdomain: t.Spec.Subdomain},
 	}
-	if labels, annotations := lacking(t.Labels, foreign(t.Labels)), lacking(t.Annotations, usersAnnotations(t.Annotations)); len(labels)+len(annotations) > 0 {
-		from.Template.Labels, from.Template.Annotations = labels, annotations
+	labels := entriesNotIn(t.Labels, withoutReservedKeys(t.Labels))
+	annotations := entriesNotIn(t.Annotations, usersAnnotations(t.Annotations))
+	if len(labels)+len(annotations) > 0 {
+		from.Template.Labels = labels
+		from.Template.Annotations = annotations
 	}
 	if s.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType {
 		from.Rolling = &s.UpdateStrategy
@@ -108,52 +113,58 @@ func toOrigin(s *appsv1.StatefulSetSpec) origin {
 	for _, c := range s.VolumeClaimTemplates {
 		for _, key := range slices.Sorted(maps.Keys(s.Selector.MatchLabels)) {
 			if _, own := c.Labels[key]; !own {
-				from.ClaimLabels[c.Name] = append(from.ClaimLabels[c.Name], key)
+				from.PVCLabels[c.Name] = append(from.PVCLabels[c.Name], key)
 			}
 		}
-		rest := c.ObjectMeta
-		rest.Name, rest.Annotations, rest.Labels = "", nil, lacking(c.Labels, merged(c.Labels, s.Selector.MatchLabels))
-		if !equality.Semantic.DeepEqual(rest, metav1.ObjectMeta{}) {
-			from.Claims[c.Name] = rest
+		remaining := c.ObjectMeta
+		remaining.Name = ""
+		remaining.Annotations = nil
+		remaining.Labels = entriesNotIn(c.Labels, mergeMaps(c.Labels, s.Selector.MatchLabels))
+		if !equality.Semantic.DeepEqual(remaining, metav1.ObjectMeta{}) {
+			from.PVCs[c.Name] = remaining
 		}
 	}
 	return from
 }
 
-// takeOptions carries over what the guard reads, and the update strategy.
+// takeOptions copies the policy, the guard's options and the update strategy into the spec.
 func takeOptions(old *appsv1.StatefulSet, policy string, spec *v1alpha1.LiStatefulSetSpec, r *report) {
-	if policy = cmp.Or(policy, old.Labels[v1alpha1.LabelPolicy]); policy == "" {
-		r.refuse("it has no label %s; name the policy with --policy (default looks at pods only)", v1alpha1.LabelPolicy)
+	policy = cmp.Or(policy, old.Labels[v1alpha1.LabelPolicy])
+	if policy == "" {
+		r.addRefusal("it has no label %s; name the policy with --policy (default looks at pods only)", v1alpha1.LabelPolicy)
 		policy = "default" // so that the other checks do not say it again
 	}
 	options := old.ObjectMeta.DeepCopy()
 	metav1.SetMetaDataLabel(options, v1alpha1.LabelPolicy, policy)
 	r.refusals = append(r.refusals, guard.ReadOptions(options, spec)...)
-	r.note("Policy %s decides when a pod may be touched.", policy)
+	r.addNote("Policy %s decides when a pod may be touched.", policy)
 	strategy := old.Spec.UpdateStrategy
 	if strategy.Type == appsv1.OnDeleteStatefulSetStrategyType && spec.Paused == "" {
 		spec.Paused = v1alpha1.PausedRollout
-		r.note("OnDelete becomes spec.paused: Rollout. Deleting a pod does not update it: remove the field to let the policy roll out edits.")
+		r.addNote("OnDelete becomes spec.paused: Rollout. Deleting a pod does not update it: remove the field to let the policy roll out edits.")
 	}
 	if u := strategy.RollingUpdate; u != nil {
 		if spec.MaxUnavailable == nil && u.MaxUnavailable != nil && *u.MaxUnavailable != intstr.FromInt32(1) {
-			r.note("rollingUpdate.maxUnavailable is left out: spec.maxUnavailable, 1 by default, caps drains and scale-ins too.")
+			r.addNote("rollingUpdate.maxUnavailable is left out: spec.maxUnavailable, 1 by default, caps drains and scale-ins too.")
 		}
 		if u.Partition != nil && *u.Partition > 0 {
-			r.refuse("spec.updateStrategy.rollingUpdate.partition: %d cannot be kept; set it to 0, and use spec.canaries afterwards", *u.Partition)
+			r.addRefusal("spec.updateStrategy.rollingUpdate.partition: %d cannot be kept; set it to 0, and use spec.canaries afterwards", *u.Partition)
 		}
 	}
 }
 
-// toTemplate is the pod template, in canonical JSON.
+// toTemplate returns the pod template for the set, in canonical JSON.
 func toTemplate(old *appsv1.StatefulSet, r *report) ([]byte, error) {
 	t := old.Spec.Template.DeepCopy()
-	t.Spec.Hostname, t.Spec.Subdomain = "", "" // the StatefulSet controller overwrites both (initIdentity); here they would hold
-	keys := slices.Sorted(maps.Keys(merged(t.Labels, t.Annotations)))
-	t.Labels, t.Annotations = foreign(t.Labels), usersAnnotations(t.Annotations)
+	// The StatefulSet controller overwrites both (initIdentity). In a LiStatefulSet they would take effect.
+	t.Spec.Hostname = ""
+	t.Spec.Subdomain = ""
+	keys := slices.Sorted(maps.Keys(mergeMaps(t.Labels, t.Annotations)))
+	t.Labels = withoutReservedKeys(t.Labels)
+	t.Annotations = usersAnnotations(t.Annotations)
 	for _, key := range keys {
-		if _, kept := merged(t.Labels, t.Annotations)[key]; !kept {
-			r.note("The template loses %s: such names are the operator's own.", key)
+		if _, kept := mergeMaps(t.Labels, t.Annotations)[key]; !kept {
+			r.addNote("The template loses %s: such names are the operator's own.", key)
 		}
 	}
 	raw, err := json.Marshal(t)
@@ -161,28 +172,29 @@ func toTemplate(old *appsv1.StatefulSet, r *report) ([]byte, error) {
 		return nil, fmt.Errorf("converting spec.template: %w", err)
 	}
 	if strings.Contains(string(raw), appsv1.StatefulSetRevisionLabel) {
-		r.note("The template names the label %s, which later pods lack: write %s with your next edit.", appsv1.StatefulSetRevisionLabel, v1alpha1.LabelRevision)
+		r.addNote("The template names the label %s, which later pods lack: write %s with your next edit.", appsv1.StatefulSetRevisionLabel, v1alpha1.LabelRevision)
 	}
 	return listatefulset.Canonical(raw)
 }
 
 func checkStatefulSet(v *view, r *report) {
 	if len(v.name) > longestName {
-		r.refuse("metadata.name: a LiStatefulSet's has at most %d characters; keep the StatefulSet and guard it", longestName)
+		r.addRefusal("metadata.name: a LiStatefulSet's has at most %d characters; keep the StatefulSet and guard it", longestName)
 	}
 	if old := v.statefulSet; old.Status.ObservedGeneration != old.Generation {
-		r.refuse("Kubernetes has not taken up its last edit; wait for kubectl rollout status")
+		r.addRefusal("Kubernetes has not taken up its last edit; wait for kubectl rollout status")
 	}
-	for _, o := range v.children() {
+	for _, o := range v.operatorObjects() {
 		if len(o.GetOwnerReferences()) == 0 {
-			r.refuse("%s is left from an earlier set; delete it with --cascade=orphan", describe(o))
+			r.addRefusal("%s is left from an earlier set; delete it with --cascade=orphan", kindAndName(o))
 		}
 	}
 }
 
-// checkStatefulSetPods wants exactly the pods of the spec, all made from its template. They need not be ready.
+// checkStatefulSetPods refuses the move unless exactly the pods of the spec exist, all with its template. They need not be ready.
 func checkStatefulSetPods(v *view, set *v1alpha1.LiStatefulSet, r *report) {
-	old, wanted := v.statefulSet, podsOf(set)
+	old := v.statefulSet
+	wanted := desiredPodNames(set)
 	advice := "let the rollout finish, or undo it"
 	if old.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType {
 		advice = "delete the pod when that is safe (updateStrategy is OnDelete), or undo the edit"
@@ -190,41 +202,42 @@ func checkStatefulSetPods(v *view, set *v1alpha1.LiStatefulSet, r *report) {
 	for _, name := range wanted {
 		pod := checkPod(v, name, old, set.Spec.VolumeClaimTemplates, r)
 		if pod != nil && pod.Labels[appsv1.StatefulSetRevisionLabel] != old.Status.UpdateRevision {
-			r.refuse("pod %s runs an older template; %s", name, advice)
+			r.addRefusal("pod %s runs an older template; %s", name, advice)
 		}
 	}
 	for _, pod := range v.pods.Items {
 		if metav1.IsControlledBy(&pod, old) && !slices.Contains(wanted, pod.Name) {
-			r.refuse("pod %s is being scaled in; wait until it is gone, or raise replicas again", pod.Name)
+			r.addRefusal("pod %s is being scaled in; wait until it is gone, or raise replicas again", pod.Name)
 		}
 	}
 }
 
-// keepBudgets avoids a second PodDisruptionBudget: Kubernetes fails every eviction of a pod that has two.
-func keepBudgets(v *view, set *v1alpha1.LiStatefulSet, r *report) {
-	for _, b := range v.budgets.Items {
-		if !selects(b.Spec.Selector, foreign(v.statefulSet.Spec.Template.Labels)) || b.Name == listatefulset.BudgetName(set) {
+// avoidSecondPDB turns the set's own PDB off if another one selects the pods: Kubernetes fails every eviction of a pod that has two.
+func avoidSecondPDB(v *view, set *v1alpha1.LiStatefulSet, r *report) {
+	for _, b := range v.pdbs.Items {
+		if !selectorMatches(b.Spec.Selector, withoutReservedKeys(v.statefulSet.Spec.Template.Labels)) || b.Name == listatefulset.BudgetName(set) {
 			continue
 		}
 		set.Spec.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone}
-		r.note("%s stays, so the set creates none (spec.eviction.pdb: None). While the operator runs, the policy alone answers evictions.", describe(&b))
+		r.addNote("%s stays, so the set creates none (spec.eviction.pdb: None). While the operator runs, the policy alone answers evictions.", kindAndName(&b))
 	}
 }
 
-// claimsOf finds the claims of the StatefulSet's pods, and those that a scale-in has left: policies ask about old volumes.
-func claimsOf(v *view) map[string]int32 {
-	claims, s := map[string]int32{}, &v.statefulSet.Spec
+// pvcIndices returns the index of each PVC of the StatefulSet, by name. It includes those that a scale-in has left, because policies check old volumes.
+func pvcIndices(v *view) map[string]int32 {
+	pvcs := map[string]int32{}
+	s := &v.statefulSet.Spec
 	for _, t := range s.VolumeClaimTemplates {
-		for _, c := range v.claims.Items {
+		for _, c := range v.pvcs.Items {
 			index := indexOf(v1alpha1.ClaimName(t.Name, v.name), c.Name)
-			if index >= 0 && (selects(s.Selector, c.Labels) || named(v.pods.Items, v1alpha1.PodName(v.name, index, 0)) != nil) {
-				claims[c.Name] = index
+			if index >= 0 && (selectorMatches(s.Selector, c.Labels) || findByName(v.pods.Items, v1alpha1.PodName(v.name, index, 0)) != nil) {
+				pvcs[c.Name] = index
 			}
 		}
 	}
-	return claims
+	return pvcs
 }
 
-func podsOf(set *v1alpha1.LiStatefulSet) []string {
+func desiredPodNames(set *v1alpha1.LiStatefulSet) []string {
 	return podNames(set.Name, set.FirstIndex(), listatefulset.Replicas(set))
 }

@@ -22,9 +22,9 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-func (giveBack) convert(v *view, r *report) (*journal, error) {
+func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	set := v.set
-	r.note("LiStatefulSet %s becomes a StatefulSet, guarded by policy %s. Its pods and PVCs get new labels and owners. No pod restarts.",
+	r.addNote("LiStatefulSet %s becomes a StatefulSet, guarded by policy %s. Its pods and PVCs get new labels and owners. No pod restarts.",
 		v.name, set.Spec.Policy)
 	template, err := listatefulset.ReadTemplate(set.Spec.Template.Raw)
 	if err != nil {
@@ -48,10 +48,10 @@ func (giveBack) convert(v *view, r *report) (*journal, error) {
 	return j, noteLostFields(set, next, r)
 }
 
-// toStatefulSet is the StatefulSet that makes the same pods and claims as the set.
+// toStatefulSet returns the StatefulSet that creates the same pods and PVCs as the set.
 func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *appsv1.StatefulSet {
 	s := v.set.Spec.DeepCopy()
-	next := &appsv1.StatefulSet{ObjectMeta: inherited(v.set), Spec: appsv1.StatefulSetSpec{
+	next := &appsv1.StatefulSet{ObjectMeta: inheritedMetadata(v.set), Spec: appsv1.StatefulSetSpec{
 		Replicas: s.Replicas, Selector: from.Selector, Template: *t, ServiceName: cmp.Or(t.Spec.Subdomain, v.set.GoverningService()),
 		PodManagementPolicy: cmp.Or(s.PodManagementPolicy, appsv1.ParallelPodManagement),
 		UpdateStrategy:      appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType},
@@ -64,8 +64,9 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *
 	next.Spec.UpdateStrategy.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{Partition: new(int32)}
 	next.Spec.UpdateStrategy = ptr.Deref(from.Rolling, next.Spec.UpdateStrategy)
 	if from.OnDelete && s.Paused == v1alpha1.PausedRollout {
-		s.Paused, next.Spec.UpdateStrategy = "", appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
-		r.note("spec.paused: Rollout becomes the update strategy OnDelete.")
+		s.Paused = ""
+		next.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
+		r.addNote("spec.paused: Rollout becomes the update strategy OnDelete.")
 	}
 	guard.WriteOptions(s, &next.ObjectMeta)
 	if first := lowestIndex(v); first > 0 {
@@ -76,54 +77,62 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *
 			WhenScaled: appsv1.PersistentVolumeClaimRetentionPolicyType(p.WhenScaled), WhenDeleted: appsv1.PersistentVolumeClaimRetentionPolicyType(p.WhenDeleted),
 		}
 	}
-	name, services := map[string]string{labelName: v.name}, ownServices(v)
-	if !selects(from.Selector, t.Labels) {
-		next.Spec.Selector, from.ClaimLabels, from.Claims = &metav1.LabelSelector{MatchLabels: name}, nil, nil
+	name := map[string]string{labelName: v.name}
+	services := ownServices(v)
+	if !selectorMatches(from.Selector, t.Labels) {
+		next.Spec.Selector = &metav1.LabelSelector{MatchLabels: name}
+		from.PVCLabels = nil
+		from.PVCs = nil
 	}
 	if next.Spec.Selector != from.Selector || len(services) > 0 {
-		next.Spec.Template.Labels = merged(t.Labels, name)
+		next.Spec.Template.Labels = mergeMaps(t.Labels, name)
 	}
 	for _, service := range services {
-		r.note("%s stays, and is yours from now on. It selects the pods by their new label %s.", describe(service), labelName)
+		r.addNote("%s stays, and is yours from now on. It selects the pods by their new label %s.", kindAndName(service), labelName)
 	}
 	for _, c := range s.VolumeClaimTemplates {
-		next.Spec.VolumeClaimTemplates = append(next.Spec.VolumeClaimTemplates, toClaimTemplate(c, from))
+		next.Spec.VolumeClaimTemplates = append(next.Spec.VolumeClaimTemplates, toPVCTemplate(c, from))
 	}
-	from.Template.restore(&next.Spec.Template)
+	from.Template.restoreInto(&next.Spec.Template)
 	return next
 }
 
-// toClaimTemplate undoes what the take-over did to a claim template. Kubernetes refuses any change of one, so the first manifest
-// applies only if it is exactly as it was.
-func toClaimTemplate(c v1alpha1.VolumeClaimTemplate, from origin) corev1.PersistentVolumeClaim {
-	m := from.Claims[c.Name]
-	maps.DeleteFunc(c.Labels, func(key, _ string) bool { return slices.Contains(from.ClaimLabels[c.Name], key) })
-	m.Name, m.Labels, m.Annotations = c.Name, overlaid(c.Labels, m.Labels), c.Annotations
+// toPVCTemplate undoes what the take-over did to a PVC template. Kubernetes refuses any change of one, so the original manifest
+// can be applied only if the template is exactly as it was.
+func toPVCTemplate(c v1alpha1.VolumeClaimTemplate, from origin) corev1.PersistentVolumeClaim {
+	m := from.PVCs[c.Name]
+	maps.DeleteFunc(c.Labels, func(key, _ string) bool { return slices.Contains(from.PVCLabels[c.Name], key) })
+	m.Name = c.Name
+	m.Labels = mergeIfAny(c.Labels, m.Labels)
+	m.Annotations = c.Annotations
 	return corev1.PersistentVolumeClaim{ObjectMeta: m, Spec: c.Spec}
 }
 
-func (l lostOfTemplate) restore(t *corev1.PodTemplateSpec) {
-	t.Spec.Hostname, t.Spec.Subdomain = cmp.Or(t.Spec.Hostname, l.Hostname), cmp.Or(t.Spec.Subdomain, l.Subdomain)
-	t.Labels, t.Annotations = overlaid(t.Labels, l.Labels), overlaid(t.Annotations, l.Annotations)
+func (l lostOfTemplate) restoreInto(t *corev1.PodTemplateSpec) {
+	t.Spec.Hostname = cmp.Or(t.Spec.Hostname, l.Hostname)
+	t.Spec.Subdomain = cmp.Or(t.Spec.Subdomain, l.Subdomain)
+	t.Labels = mergeIfAny(t.Labels, l.Labels)
+	t.Annotations = mergeIfAny(t.Annotations, l.Annotations)
 }
 
-// overlaid is merged, but leaves a nil map nil if there is nothing to add.
-func overlaid(under, over map[string]string) map[string]string {
+// mergeIfAny is mergeMaps, but returns under itself, which may be nil, if over is empty.
+func mergeIfAny(under, over map[string]string) map[string]string {
 	if len(over) == 0 {
 		return under
 	}
-	return merged(under, over)
+	return mergeMaps(under, over)
 }
 
 func lowestIndex(v *view) int32 {
 	if len(v.statefulPods.Items) == 0 {
 		return v.set.FirstIndex()
 	}
-	return slices.MinFunc(v.statefulPods.Items, func(a, b v1alpha1.StatefulPod) int { return cmp.Compare(a.Spec.Index, b.Spec.Index) }).Spec.Index
+	byIndex := func(a, b v1alpha1.StatefulPod) int { return cmp.Compare(a.Spec.Index, b.Spec.Index) }
+	return slices.MinFunc(v.statefulPods.Items, byIndex).Spec.Index
 }
 
-// keepVariables writes into the template what the operator gave each container. A script in the image may read any of
-// them. Only an application that began as a StatefulSet is trusted to need none that its template does not name.
+// keepVariables writes into the template the environment variables that the operator gave each container. A script in the image may
+// read any of them. Only a set that began as a StatefulSet keeps just those that its template names.
 func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, from origin, r *report) {
 	field := func(path string) *corev1.EnvVarSource {
 		return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: path}}
@@ -142,7 +151,7 @@ func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, from origi
 	})
 	if len(env) > 0 {
 		statefulpod.AddEnv(env, spec)
-		r.note("The template sets the ASSENT_* variables itself. Remove those that nothing reads with your next edit.")
+		r.addNote("The template sets the ASSENT_* variables itself. Remove those that nothing reads with your next edit.")
 	}
 }
 
@@ -153,8 +162,8 @@ var reservedName = regexp.MustCompile(`["'](assent\.dev/[\w.-]+)["']`)
 func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) {
 	s := &set.Spec
 	for _, c := range []struct {
-		holds bool
-		text  string
+		applies bool
+		text    string
 	}{
 		{s.DeletionProtection, "spec.deletionProtection: a StatefulSet has none; set it to false"},
 		{len(s.Canaries) > 0, "spec.canaries: a StatefulSet has one template; promote or remove the canaries"},
@@ -164,8 +173,8 @@ func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) 
 		{t.Decoded.Spec.Hostname != "", "spec.template.spec.hostname: a StatefulSet overwrites it; remove the field"},
 		{set.Status.ObservedGeneration != set.Generation, "the operator has not taken up the set's last edit; see that it runs, and wait"},
 	} {
-		if c.holds {
-			r.refuse("%s", c.text)
+		if c.applies {
+			r.addRefusal("%s", c.text)
 		}
 	}
 	// The guard writes needs too, and the mark of maintenance is on Nodes.
@@ -173,25 +182,26 @@ func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) 
 	for _, match := range reservedName.FindAllStringSubmatch(string(t.Canonical), -1) {
 		if name := match[1]; !seen[name] {
 			seen[name] = true
-			r.refuse("spec.template: it uses %s, but a StatefulSet's pods start without the operator's labels and approval parameters; "+
+			r.addRefusal("spec.template: it uses %s, but a StatefulSet's pods start without the operator's labels and approval parameters; "+
 				"use a label or value of your own", name)
 		}
 	}
 }
 
-// checkSetPods wants exactly the pods that the StatefulSet would have made.
+// checkSetPods refuses the move unless the set has exactly the pods that the StatefulSet would have created.
 func checkSetPods(v *view, next *appsv1.StatefulSet, r *report) {
-	set, count := v.set, listatefulset.Replicas(v.set)
+	set := v.set
+	count := listatefulset.Replicas(v.set)
 	wanted := podNames(v.name, lowestIndex(v), count)
 	if n := len(v.statefulPods.Items); n != int(count) {
-		r.refuse("it has %d pods and wants %d; wait until it is Stable", n, count)
+		r.addRefusal("it has %d pods and wants %d; wait until it is Stable", n, count)
 	}
 	for _, s := range v.statefulPods.Items {
 		switch {
 		case s.Spec.Incarnation > 0:
-			r.refuse("pod %s has a name that no StatefulSet gives; keep the set, or move its data to a new StatefulSet", s.Name)
+			r.addRefusal("pod %s has a name that no StatefulSet gives; keep the set, or move its data to a new StatefulSet", s.Name)
 		case !slices.Contains(wanted, s.Name):
-			r.refuse("pod %s lies behind a gap in the indices, or is being scaled in; empty spec.reservedIndices and spec.scaleIn.indices, and wait", s.Name)
+			r.addRefusal("pod %s lies behind a gap in the indices, or is being scaled in; empty spec.reservedIndices and spec.scaleIn.indices, and wait", s.Name)
 		default:
 			if pod := checkPod(v, s.Name, &s, set.Spec.VolumeClaimTemplates, r); pod != nil {
 				checkSetPod(pod, desiredRevision(v, s.Spec.Index), next, r)
@@ -199,13 +209,14 @@ func checkSetPods(v *view, next *appsv1.StatefulSet, r *report) {
 		}
 	}
 	for _, pod := range v.pods.Items {
-		if named(v.statefulPods.Items, pod.Name) == nil && selects(next.Spec.Selector, pod.Labels) {
-			r.refuse("pod %s is not the set's, but the StatefulSet would adopt it; delete it or change its labels", pod.Name)
+		if findByName(v.statefulPods.Items, pod.Name) == nil && selectorMatches(next.Spec.Selector, pod.Labels) {
+			r.addRefusal("pod %s is not the set's, but the StatefulSet would adopt it; delete it or change its labels", pod.Name)
 		}
 	}
 }
 
-// desiredRevision may differ from status.updateRevision: a pod keeps its Revision where the template only lost a restart mark.
+// desiredRevision returns the index's Revision in the PodIndex. It may differ from status.updateRevision: a pod keeps its Revision if the
+// template only lost a restart mark.
 func desiredRevision(v *view, index int32) string {
 	for _, block := range v.indexes.Items {
 		for _, e := range block.Spec.Indices {
@@ -219,20 +230,20 @@ func desiredRevision(v *view, index int32) string {
 
 func checkSetPod(pod *corev1.Pod, revision string, next *appsv1.StatefulSet, r *report) {
 	if pod.Labels[v1alpha1.LabelRevision] != revision {
-		r.refuse("pod %s runs another template; let the rollout finish, or undo it", pod.Name)
-	} else if !selects(next.Spec.Selector, merged(next.Spec.Template.Labels, pod.Labels)) {
-		r.refuse("pod %s would not match the selector %s; give it the template's labels again", pod.Name, metav1.FormatLabelSelector(next.Spec.Selector))
+		r.addRefusal("pod %s runs another template; let the rollout finish, or undo it", pod.Name)
+	} else if !selectorMatches(next.Spec.Selector, mergeMaps(next.Spec.Template.Labels, pod.Labels)) {
+		r.addRefusal("pod %s would not match the selector %s; give it the template's labels again", pod.Name, metav1.FormatLabelSelector(next.Spec.Selector))
 	}
 	if now := pod.Spec.Subdomain; now != "" && next.Spec.ServiceName != "" && now != next.Spec.ServiceName {
-		r.refuse("pod %s is known under Service %s, and would come back under %s; remove spec.template.spec.subdomain", pod.Name, now, next.Spec.ServiceName)
+		r.addRefusal("pod %s is known under Service %s, and would come back under %s; remove spec.template.spec.subdomain", pod.Name, now, next.Spec.ServiceName)
 	}
 	if statefulpod.Gated(pod) {
-		r.refuse("pod %s has the readiness gate %s, which nobody would serve; remove spec.trafficDrain, then restart the pods with spec.restart",
+		r.addRefusal("pod %s has the readiness gate %s, which nobody would serve; remove spec.trafficDrain, then restart the pods with spec.restart",
 			pod.Name, v1alpha1.GateInService)
 	}
 }
 
-// noteLostFields names the fields that neither the StatefulSet nor its guard has.
+// noteLostFields adds a note for each field of the set that neither the StatefulSet nor its guard has.
 func noteLostFields(set *v1alpha1.LiStatefulSet, next *appsv1.StatefulSet, r *report) error {
 	back, err := toSet(next, "", &report{})
 	if err != nil {
@@ -249,7 +260,7 @@ func noteLostFields(set *v1alpha1.LiStatefulSet, next *appsv1.StatefulSet, r *re
 	rewritten := []string{"template", "volumeClaimTemplates", "retention", "ordinals", "clientService"}
 	for _, field := range slices.Sorted(maps.Keys(have)) {
 		if !reflect.DeepEqual(have[field], kept[field]) && !slices.Contains(rewritten, field) {
-			r.note("spec.%s is dropped: a StatefulSet has nothing like it.", field)
+			r.addNote("spec.%s is dropped: a StatefulSet has nothing like it.", field)
 		}
 	}
 	return nil

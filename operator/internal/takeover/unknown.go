@@ -22,24 +22,25 @@ var passedOn = regexp.MustCompile(`^spec\.(template\.spec\..+|volumeClaimTemplat
 type templates struct {
 	Spec struct {
 		Template json.RawMessage `json:"template"`
-		Claims   []claimSpec     `json:"volumeClaimTemplates"`
+		PVCs     []pvcSpec       `json:"volumeClaimTemplates"`
 	} `json:"spec"`
 }
 
-type claimSpec struct {
+type pvcSpec struct {
 	Spec json.RawMessage `json:"spec"`
 }
 
 // readUnknown finds the unknown fields in the JSON of a StatefulSet's spec.
 func (v *view) readUnknown(written []byte) (err error) {
 	v.written = written
-	if v.unknown, err = unknownfields.Decode(written, &appsv1.StatefulSet{}); err != nil {
+	v.unknown, err = unknownfields.Decode(written, &appsv1.StatefulSet{})
+	if err != nil {
 		return fmt.Errorf("reading the templates of %s: %w", v.name, err)
 	}
 	return nil
 }
 
-// unknownOf are the fields that the Go type of an object lacks. A LiStatefulSet holds its own.
+// unknownOf returns the fields that the Go type of an object lacks. A LiStatefulSet keeps those in its own fields.
 func (v *view) unknownOf(o client.Object) unknownfields.Fields {
 	if typeOf(o) == statefulSetKind {
 		return v.unknown
@@ -54,14 +55,14 @@ func takeUnknown(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
 	}
 	for _, path := range v.unknown.Paths {
 		if !passedOn.MatchString(path) {
-			r.refuse("%s: this field would be lost; remove it, or use a newer Assent", path)
+			r.addRefusal("%s: this field would be lost; remove it, or use a newer Assent", path)
 		}
 	}
 	var old templates
 	if err := json.Unmarshal(v.written, &old); err != nil {
 		return err
 	}
-	for i, c := range old.Spec.Claims {
+	for i, c := range old.Spec.PVCs {
 		var read v1alpha1.VolumeClaimTemplate
 		if err := json.Unmarshal(fmt.Appendf(nil, `{"spec":%s}`, c.Spec), &read); err != nil {
 			return err
@@ -84,20 +85,22 @@ func takeUnknown(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
 	return err
 }
 
-// giveUnknown notes the set's unknown fields for the StatefulSet, in the view and in the journal.
+// giveUnknown records the set's unknown fields for the StatefulSet, in the view and in the journal.
 func giveUnknown(v *view, template listatefulset.Template, j *journal) error {
 	var next templates
 	next.Spec.Template = template.Canonical
 	for _, c := range v.set.Spec.VolumeClaimTemplates {
-		next.Spec.Claims = append(next.Spec.Claims, claimSpec{json.RawMessage(cmp.Or(c.UnknownSpec, "{}"))})
+		next.Spec.PVCs = append(next.Spec.PVCs, pvcSpec{json.RawMessage(cmp.Or(c.UnknownSpec, "{}"))})
 	}
 	written, err := json.Marshal(next)
 	if err != nil {
 		return err
 	}
-	if err := v.readUnknown(written); err != nil || v.unknown.None() {
+	if err := v.readUnknown(written); err != nil {
 		return err
 	}
-	j.Templates = written
+	if !v.unknown.None() {
+		j.Templates = written
+	}
 	return nil
 }

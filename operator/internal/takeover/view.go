@@ -23,7 +23,7 @@ import (
 	"assent.dev/assent/operator/internal/model/unknownfields"
 )
 
-// view is one look at everything that a move concerns. What does not exist is nil.
+// view is one read of all objects that a move concerns. What does not exist is nil.
 type view struct {
 	namespace, name string
 
@@ -32,9 +32,9 @@ type view struct {
 	unknown unknownfields.Fields
 	written []byte
 	// The LiStatefulSet of the name is either a real set or the guard's stand-in.
-	set, standIn *v1alpha1.LiStatefulSet
-	journal      *journal
-	stored       *corev1.ConfigMap
+	set, standIn     *v1alpha1.LiStatefulSet
+	journal          *journal
+	journalConfigMap *corev1.ConfigMap
 
 	// These carry the set's label.
 	revisions    v1alpha1.RevisionList
@@ -45,16 +45,16 @@ type view struct {
 	// pods have the names of a StatefulSet's pods.
 	pods corev1.PodList
 	// These are all of the namespace.
-	claims          corev1.PersistentVolumeClaimList
+	pvcs            corev1.PersistentVolumeClaimList
 	services        corev1.ServiceList
-	budgets         policyv1.PodDisruptionBudgetList
+	pdbs            policyv1.PodDisruptionBudgetList
 	networkPolicies networkingv1.NetworkPolicyList
 	autoscalers     autoscalingv2.HorizontalPodAutoscalerList
 	history         appsv1.ControllerRevisionList
 }
 
-// look reads the owners first, so that the rest is at least as new as they are.
-func look(ctx context.Context, c client.Reader, namespace, name string) (*view, error) {
+// readView reads the objects of a move. It reads the owners first, so that the other objects are at least as new.
+func readView(ctx context.Context, c client.Reader, namespace, name string) (*view, error) {
 	v := &view{namespace: namespace, name: name}
 	if err := v.readOwners(ctx, &kube.Reads{From: c, Namespace: namespace}); meta.IsNoMatchError(err) {
 		return nil, errors.New("this cluster does not know LiStatefulSets; install Assent first, or check --context")
@@ -62,7 +62,7 @@ func look(ctx context.Context, c client.Reader, namespace, name string) (*view, 
 		return nil, err
 	}
 	ofSet := []client.ObjectList{&v.revisions, &v.indexes, &v.operations, &v.statefulPods}
-	lists := slices.Concat(ofSet, []client.ObjectList{&v.pods, &v.claims, &v.services, &v.budgets, &v.networkPolicies, &v.autoscalers, &v.history})
+	lists := slices.Concat(ofSet, []client.ObjectList{&v.pods, &v.pvcs, &v.services, &v.pdbs, &v.networkPolicies, &v.autoscalers, &v.history})
 	err := kube.Each(len(lists), len(lists), func(i int) error {
 		if i < len(ofSet) {
 			return c.List(ctx, lists[i], client.InNamespace(namespace), client.MatchingLabels{v1alpha1.LabelSet: name})
@@ -74,7 +74,8 @@ func look(ctx context.Context, c client.Reader, namespace, name string) (*view, 
 }
 
 func (v *view) readOwners(ctx context.Context, reads *kube.Reads) (err error) {
-	if raw := kube.OfKind(statefulSetKind); reads.Get(ctx, v.name, raw) {
+	raw := kube.OfKind(statefulSetKind)
+	if reads.Get(ctx, v.name, raw) {
 		v.statefulSet = &appsv1.StatefulSet{}
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw.Object, v.statefulSet); err != nil {
 			return fmt.Errorf("reading StatefulSet %s: %w", v.name, err)
@@ -84,24 +85,28 @@ func (v *view) readOwners(ctx context.Context, reads *kube.Reads) (err error) {
 			return err
 		}
 	}
-	switch set := (&v1alpha1.LiStatefulSet{}); {
-	case !reads.Get(ctx, v.name, set):
+	set := &v1alpha1.LiStatefulSet{}
+	found := reads.Get(ctx, v.name, set)
+	switch {
+	case !found:
 	case set.StandsIn():
 		v.standIn = set
 	default:
 		v.set = set
 	}
-	if stored := (&corev1.ConfigMap{}); reads.Get(ctx, journalName(v.name), stored) {
-		v.stored = stored
-		if v.journal, err = readJournal(stored); err == nil && v.journal.Templates != nil {
+	stored := &corev1.ConfigMap{}
+	if reads.Get(ctx, journalName(v.name), stored) {
+		v.journalConfigMap = stored
+		v.journal, err = readJournal(stored)
+		if err == nil && v.journal.Templates != nil {
 			err = v.readUnknown(v.journal.Templates)
 		}
 	}
 	return errors.Join(reads.Err, err)
 }
 
-// owners are the StatefulSet and the real LiStatefulSet, as interfaces that can be compared with nil.
-func (v *view) owners() (statefulSet, set client.Object) {
+// existingOwners returns the StatefulSet and the real LiStatefulSet, as interfaces that can be compared with nil.
+func (v *view) existingOwners() (statefulSet, set client.Object) {
 	if v.statefulSet != nil {
 		statefulSet = v.statefulSet
 	}
@@ -111,13 +116,13 @@ func (v *view) owners() (statefulSet, set client.Object) {
 	return statefulSet, set
 }
 
-// children are the objects that the operator keeps for a set of the name.
-func (v *view) children() []client.Object {
+// operatorObjects returns the objects that the operator keeps for a set of this name.
+func (v *view) operatorObjects() []client.Object {
 	return slices.Concat(kube.Objects(v.revisions.Items), kube.Objects(v.indexes.Items), kube.Objects(v.operations.Items), kube.Objects(v.statefulPods.Items))
 }
 
-// named finds an item; nil if there is none.
-func named[T any, P kube.Object[T]](items []T, name string) P {
+// findByName returns the item with that name, or nil.
+func findByName[T any, P kube.Object[T]](items []T, name string) P {
 	for i := range items {
 		if P(&items[i]).GetName() == name {
 			return &items[i]
@@ -126,7 +131,7 @@ func named[T any, P kube.Object[T]](items []T, name string) P {
 	return nil
 }
 
-// indexOf reads the name <prefix>-<index>; -1 for any other.
+// indexOf returns the index in a name of the form <prefix>-<index>, and -1 for any other name.
 func indexOf(prefix, name string) int32 {
 	n, err := strconv.ParseUint(strings.TrimPrefix(name, prefix+"-"), 10, 31)
 	if err != nil || v1alpha1.PodName(prefix, int32(n), 0) != name {
