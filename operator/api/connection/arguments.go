@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// commandLines are the container's own, then variables such as MONGODB_EXTRA_FLAGS, then those of its probes.
+// commandLines returns the container's own command line, then variables such as MONGODB_EXTRA_FLAGS, then the commands of its probes.
 func (c container) commandLines() [][]string {
 	all := [][]string{slices.Concat(c.Command, c.Args)}
 	for _, e := range c.Env {
@@ -21,17 +21,18 @@ func (c container) commandLines() [][]string {
 	return all
 }
 
-// flag finds --name=VALUE or --name VALUE, also within a script. A flag may be there without a value.
-func (c container) flag(name string) (value setting, there bool) {
+// findFlag finds --name=VALUE or --name VALUE, also within a script. A flag may be there without a value.
+func (c container) findFlag(name string) (value setting, there bool) {
 	for _, line := range c.commandLines() {
 		for i, arg := range line {
 			if arg == name && i+1 < len(line) {
-				return c.text(line[i+1], len(c.Env)), true
+				return c.resolveText(line[i+1], len(c.Env)), true
 			}
-			if text, is := strings.CutPrefix(arg, name+"="); is {
-				return c.text(text, len(c.Env)), true
+			if text, ok := strings.CutPrefix(arg, name+"="); ok {
+				return c.resolveText(text, len(c.Env)), true
 			}
-			if value, there := (&script{container: c, assigned: map[string]bool{}}).flag(name, arg, maxQuoting); there {
+			asScript := &script{container: c, assigned: map[string]bool{}}
+			if value, there := asScript.findFlagInScript(name, arg, maxQuoting); there {
 				return value, true
 			}
 		}

@@ -11,8 +11,8 @@ import (
 
 const filePrefix = "file:"
 
-// reference is a text that Kubernetes replaces with a variable.
-var reference = regexp.MustCompile(`^\$\(([-.\w]+)\)$`)
+// variableReference is a text that Kubernetes replaces with a variable.
+var variableReference = regexp.MustCompile(`^\$\(([-.\w]+)\)$`)
 
 // container is one of a pod's, with the pod's volumes.
 type container struct {
@@ -20,7 +20,7 @@ type container struct {
 	volumes []corev1.Volume
 }
 
-// containersOf has init containers last: some charts give only them the password, to write it into a file.
+// containersOf returns all containers of a pod. Init containers come last: some charts give only them the password, to write it into a file.
 func containersOf(spec *corev1.PodSpec) (all []container) {
 	for _, list := range [][]corev1.Container{spec.Containers, spec.InitContainers} {
 		for i := range list {
@@ -33,7 +33,7 @@ func containersOf(spec *corev1.PodSpec) (all []container) {
 // setting is what a container's spec says about a source.
 type setting struct {
 	Value
-	// unknown: the container gets a value that the spec does not tell. Text is then at most an expression for it.
+	// unknown is true if the container gets a value that the spec does not show. Text is then at most an expression for it.
 	unknown bool
 	// mounted: the source is the path of the Secret's key.
 	mounted bool
@@ -41,25 +41,28 @@ type setting struct {
 	unset string
 }
 
-func (s setting) known() (Value, bool) {
+// knownValue returns the value, and false if it is unknown or empty.
+func (s setting) knownValue() (Value, bool) {
 	if s.unknown {
 		return Value{}, false
 	}
 	return s.Value, s.Value != Value{}
 }
 
-// content is that of the file at a path. A file that is in no Secret, such as one that Vault writes, cannot be had.
-func (s setting) content() setting {
+// fileContent treats the setting as a path, and returns the content of that file. A file that is in no Secret, such as one that Vault
+// writes, is unknown.
+func (s setting) fileContent() setting {
 	if s.mounted {
 		return s
 	}
 	return setting{unknown: true}
 }
 
-// value finds a source, but not through envFrom.
-func (c container) value(s Source) (Value, bool) { return c.lookup(s).known() }
+// valueOf returns the known value of a source. It does not consider envFrom.
+func (c container) valueOf(s Source) (Value, bool) { return c.lookupSource(s).knownValue() }
 
-func (c container) lookup(s Source) setting {
+// lookupSource returns what the container's spec says about a file, a flag or a variable. A variable NAME without a value falls back to NAME_FILE.
+func (c container) lookupSource(s Source) setting {
 	name := string(s)
 	if name == "" {
 		return setting{}
@@ -69,23 +72,27 @@ func (c container) lookup(s Source) setting {
 		return setting{Value: v}
 	}
 	if strings.HasPrefix(name, "--") {
-		found, _ := c.flag(name)
+		found, _ := c.findFlag(name)
 		return found
 	}
-	found, at := c.variable(name, len(c.Env)), c.variable(name+"_FILE", len(c.Env))
-	if _, there := found.known(); !there && (at.unknown || at.Value != Value{}) {
-		return at.content()
+	found := c.resolveVariable(name, len(c.Env))
+	at := c.resolveVariable(name+"_FILE", len(c.Env))
+	_, hasValue := found.knownValue()
+	hasFileVariable := at.unknown || at.Value != Value{}
+	if !hasValue && hasFileVariable {
+		return at.fileContent()
 	}
 	return found
 }
 
-// variable looks among the first so many. The last of one name wins, and $(NAME) means an earlier one (Kubernetes, EnvVar.value).
-func (c container) variable(name string, among int) setting {
-	for i, e := range slices.Backward(c.Env[:among]) {
+// resolveVariable returns the value of a variable among the container's first envCount ones. The last of one name wins, and $(NAME)
+// refers to an earlier one (Kubernetes, EnvVar.value).
+func (c container) resolveVariable(name string, envCount int) setting {
+	for i, e := range slices.Backward(c.Env[:envCount]) {
 		switch {
 		case e.Name != name:
 		case e.ValueFrom == nil:
-			return c.text(e.Value, i)
+			return c.resolveText(e.Value, i)
 		case e.ValueFrom.SecretKeyRef != nil:
 			return setting{Value: Value{Secret: e.ValueFrom.SecretKeyRef.Name, Key: e.ValueFrom.SecretKeyRef.Key}}
 		default:
@@ -95,10 +102,11 @@ func (c container) variable(name string, among int) setting {
 	return setting{unset: name}
 }
 
-// text is what a variable or an argument stands for.
-func (c container) text(text string, among int) setting {
-	if name := reference.FindStringSubmatch(text); name != nil {
-		found := c.variable(name[1], among)
+// resolveText returns what the text of a variable or an argument stands for: another variable among the first envCount, a mounted
+// Secret's key, or the text itself.
+func (c container) resolveText(text string, envCount int) setting {
+	if name := variableReference.FindStringSubmatch(text); name != nil {
+		found := c.resolveVariable(name[1], envCount)
 		found.unknown = found.unknown || found.unset != ""
 		return found
 	}
@@ -114,14 +122,16 @@ func (c container) text(text string, among int) setting {
 // file is a Secret's key at a path. Without a key it is a folder with all keys.
 type file struct{ path, secret, key string }
 
-func (c container) files() (all []file) {
+// secretFiles returns the files and folders of Secrets that the container mounts, with their paths in the container.
+func (c container) secretFiles() (all []file) {
 	for _, m := range c.VolumeMounts {
 		at := slices.IndexFunc(c.volumes, func(v corev1.Volume) bool { return v.Name == m.Name })
 		if at < 0 {
 			continue
 		}
 		for _, f := range filesOf(&c.volumes[at]) {
-			switch below, within := strings.CutPrefix(f.path+"/", path.Clean(m.SubPath)+"/"); {
+			below, within := strings.CutPrefix(f.path+"/", path.Clean(m.SubPath)+"/")
+			switch {
 			case m.SubPath == "":
 				all = append(all, file{path.Join(m.MountPath, f.path), f.secret, f.key})
 			case f.key == "":
@@ -134,7 +144,7 @@ func (c container) files() (all []file) {
 	return all
 }
 
-// filesOf have paths within the volume.
+// filesOf returns the files and folders of Secrets in a volume, with their paths within the volume.
 func filesOf(v *corev1.Volume) (all []file) {
 	add := func(secret string, items []corev1.KeyToPath) {
 		if len(items) == 0 {
@@ -157,25 +167,27 @@ func filesOf(v *corev1.Volume) (all []file) {
 	return all
 }
 
+// fileAt returns the Secret's key that is mounted at an absolute path.
 func (c container) fileAt(at string) (Value, bool) {
 	if !path.IsAbs(at) {
 		return Value{}, false
 	}
-	return c.file(path.Clean(at), func(have, want string) bool { return have == want })
+	return c.findFile(path.Clean(at), func(have, want string) bool { return have == want })
 }
 
+// fileEnding returns the Secret's key for a source of the form DIR/NAME or NAME#KEY. See Source.
 func (c container) fileEnding(source string) (Value, bool) {
 	end, other, _ := strings.Cut(source, "#")
-	v, there := c.file("/"+end, strings.HasSuffix)
+	v, there := c.findFile("/"+end, strings.HasSuffix)
 	if there && other != "" {
 		v.Key = other
 	}
 	return v, there
 }
 
-// file prefers a file that is named to a folder that may have it.
-func (c container) file(want string, fits func(have, want string) bool) (Value, bool) {
-	all := c.files()
+// findFile returns the Secret's key whose path fits. It prefers a file that the volume names to a whole Secret that may have such a key.
+func (c container) findFile(want string, fits func(have, want string) bool) (Value, bool) {
+	all := c.secretFiles()
 	if at := slices.IndexFunc(all, func(f file) bool { return f.key != "" && fits(f.path, want) }); at >= 0 {
 		return Value{Secret: all[at].secret, Key: all[at].key}, true
 	}

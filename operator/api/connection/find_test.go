@@ -136,7 +136,7 @@ func TestScriptSize(t *testing.T) {
 func TestNestedWordsAreNotParsedWithoutEnd(t *testing.T) {
 	const depth = 200
 	s := &script{assigned: map[string]bool{}}
-	_, there := s.flag("--pass", "db "+strings.Repeat("${a:+--passive ", depth)+strings.Repeat("}", depth), maxQuoting)
+	_, there := s.findFlagInScript("--pass", "db "+strings.Repeat("${a:+--passive ", depth)+strings.Repeat("}", depth), maxQuoting)
 	require.False(t, there)
 	require.LessOrEqual(t, s.parsed, maxParsedBytes+maxScriptBytes)
 }

@@ -100,7 +100,7 @@ type TLS struct {
 	Key Source `json:"key,omitempty"`
 }
 
-// Check finds a hint that could never fit. Nil hints are fine.
+// Check returns an error for a hint that could never fit. Nil hints are valid.
 func (h *Hints) Check() error {
 	if h == nil {
 		return nil
@@ -117,7 +117,7 @@ func (h *Hints) Check() error {
 	return nil
 }
 
-// Port is the first of a key's ports that a pod has among its named ones; 0 when it has none.
+// Port returns the first of a key's ports that a pod has among its named ones, or 0.
 func (h *Hints) Port(key string, named map[string]int) int {
 	for _, want := range h.Ports[key] {
 		for name, number := range named {

@@ -28,7 +28,7 @@ func MeshOf(spec *corev1.PodSpec) Mesh {
 	return ""
 }
 
-// Advice is what the condition MembersVisible says when the mesh may be refusing the ACM. kubectl assent why finds the mesh by it.
+// Advice returns the text of the condition MembersVisible when the mesh may be refusing the ACM. kubectl assent why recognizes the mesh by it.
 func (m Mesh) Advice() string {
 	return "the pods have " + string(m) + "'s sidecar, which refuses the ACM under strict mTLS; docs/service-meshes.md has the setup"
 }

@@ -2,5 +2,5 @@ package connection
 
 import "strings"
 
-// TimedOut says whether the ACM's problem with a member is only that no answer came in time. Any other problem tells more.
+// TimedOut reports whether the ACM's problem with a member is only that no answer came in time. Any other problem is more specific.
 func TimedOut(problem string) bool { return strings.Contains(problem, "no answer within") }

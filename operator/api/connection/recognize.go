@@ -29,35 +29,35 @@ var (
 	noSigns = regexp.MustCompile(`(?m)(^|\s)#.*|\S+[= ]+["']?(no|off|false)\b|\S*(-\d+\.[a-z]|\.svc\b)\S*`)
 )
 
-// anyonesPort says nothing about who listens.
-const anyonesPort = 8080
+// genericPort is used by so many programs that it identifies none.
+const genericPort = 8080
 
 func wordsOf(name string) []string {
 	return strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r < 'a' || r > 'z' })
 }
 
-// imageName has no registry, folder, tag or digest.
+// imageName returns an image's name without registry, folder, tag or digest.
 func imageName(image string) string {
 	name, _, _ := strings.Cut(path.Base(strings.Split(image, "@")[0]), ":")
 	return name
 }
 
-func among(words, list []string) bool {
+func containsAny(words, list []string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(list, word) })
 }
 
-// Runs says whether the pod is a member of the system. A container behind the first counts only with a claim: else it is
-// somebody's cache or client.
+// Runs reports whether the pod is a member of the system. Helpers are ignored. Any container but the first counts only if it has a PVC:
+// otherwise it is another program's cache or client.
 func (h *Hints) Runs(spec *corev1.PodSpec) bool {
-	if h == nil || shows(withoutAddresses(spec), h.Unless) {
+	if h == nil || showsSign(withoutAddresses(spec), h.Unless) {
 		return false
 	}
 	first := true
 	for _, c := range containersOf(spec)[:len(spec.Containers)] {
-		if c.helps() {
+		if c.isHelper() {
 			continue
 		}
-		if (first || c.hasClaim()) && h.isServer(c) {
+		if (first || c.hasPVC()) && h.isServer(c) {
 			return true
 		}
 		first = false
@@ -69,13 +69,14 @@ func (h *Hints) Runs(spec *corev1.PodSpec) bool {
 func withoutAddresses(spec *corev1.PodSpec) *corev1.PodSpec {
 	spec = spec.DeepCopy()
 	for _, c := range containersOf(spec) {
-		c.Env = slices.DeleteFunc(c.Env, func(e corev1.EnvVar) bool { return among(wordsOf(e.Name), []string{"host", "port"}) })
+		c.Env = slices.DeleteFunc(c.Env, func(e corev1.EnvVar) bool { return containsAny(wordsOf(e.Name), []string{"host", "port"}) })
 	}
 	return spec
 }
 
-func (c container) helps() bool {
-	return among(wordsOf(imageName(c.Image)), helpers) || slices.Contains(helpers, c.lastWord())
+// isHelper reports whether the container only serves a database, such as an exporter or a proxy.
+func (c container) isHelper() bool {
+	return containsAny(wordsOf(imageName(c.Image)), helpers) || slices.Contains(helpers, c.lastWord())
 }
 
 // lastWord returns the last word of the container's name: charts put the release's name before it.
@@ -87,50 +88,54 @@ func (c container) lastWord() string {
 	return words[len(words)-1]
 }
 
-// hasClaim: in a StatefulSet's template, a mount without a volume is a claim.
-func (c container) hasClaim() bool {
-	return slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool {
-		return !slices.ContainsFunc(c.volumes, func(v corev1.Volume) bool { return v.Name == m.Name && v.PersistentVolumeClaim == nil })
-	})
+// hasPVC reports whether the container mounts a PVC. In a StatefulSet's template, a mount without a volume is a PVC.
+func (c container) hasPVC() bool {
+	for _, mount := range c.VolumeMounts {
+		isOtherVolume := func(v corev1.Volume) bool { return v.Name == mount.Name && v.PersistentVolumeClaim == nil }
+		if !slices.ContainsFunc(c.volumes, isOtherVolume) {
+			return true
+		}
+	}
+	return false
 }
 
-// isServer trusts an image whose name says nothing else. A name such as orders-postgres, or the container's name alone, needs
-// the system's port too. Under any other name, a server has that port, a PVC and the system's variables.
+// isServer reports whether the container runs the system. An image that is named only after the system is enough. A name such as
+// orders-postgres, or the container's name alone, needs the system's port too. Any other name needs that port, a PVC and the system's variables.
 func (h *Hints) isServer(c container) bool {
 	words := wordsOf(imageName(c.Image))
 	isOtherImitator := func(w string) bool { return slices.Contains(imitators, w) && !slices.Contains(h.Images, w) }
 	if slices.ContainsFunc(words, isOtherImitator) || isOtherImitator(c.lastWord()) {
 		return false
 	}
-	named := among(words, h.Images)
+	named := containsAny(words, h.Images)
 	other := slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(h.Images, w) && !slices.Contains(editions, w) })
 	if named && !other {
 		return true
 	}
-	configured := c.hasClaim() && h.configures(c)
+	configured := c.hasPVC() && h.hasSystemVariables(c)
 	if configured && h.isPostgreSQLWithoutPorts(c) {
 		return true
 	}
 	suggested := named || configured || slices.Contains(h.Images, c.lastWord())
-	return suggested && h.listens(c.Container)
+	return suggested && h.listensOnSystemPort(c.Container)
 }
 
-// isPostgreSQLWithoutPorts goes by PGDATA, which names a server's data folder. A client has no use for it.
+// isPostgreSQLWithoutPorts reports whether a container without ports has PGDATA, which names a server's data folder. A client has no use for it.
 func (h *Hints) isPostgreSQLWithoutPorts(c container) bool {
 	hasDataFolder := slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == "PGDATA" })
 	return len(c.Ports) == 0 && hasDataFolder && slices.Contains(h.Images, "postgres")
 }
 
-// configures says whether a container has settings of the system, such as POSTGRES_DB. With POSTGRES_HOST it is a client or a proxy.
-func (h *Hints) configures(c container) (found bool) {
+// hasSystemVariables reports whether a container has settings of the system, such as POSTGRES_DB. With POSTGRES_HOST it is a client or a proxy.
+func (h *Hints) hasSystemVariables(c container) (found bool) {
 	for _, e := range c.Env {
 		words := wordsOf(e.Name)
 		if len(words) == 0 || !slices.Contains(h.Images, cmp.Or(shortNames[words[0]], words[0])) {
 			continue
 		}
-		isAddress := among(words, addressWords)
+		isAddress := containsAny(words, addressWords)
 		// A server may have its own port, or the list of its peers.
-		if isAddress && len(words) == 2 && !among(words, []string{"port", "servers"}) {
+		if isAddress && len(words) == 2 && !containsAny(words, []string{"port", "servers"}) {
 			return false
 		}
 		found = found || !isAddress
@@ -138,19 +143,19 @@ func (h *Hints) configures(c container) (found bool) {
 	return found
 }
 
-// Listens says whether a container declares or probes one of the system's ports by its number.
+// Listens reports whether a container declares or probes one of the system's ports by its number.
 func (h *Hints) Listens(spec *corev1.PodSpec) bool {
-	return slices.ContainsFunc(spec.Containers, func(c corev1.Container) bool { return h.listens(&c) })
+	return slices.ContainsFunc(spec.Containers, func(c corev1.Container) bool { return h.listensOnSystemPort(&c) })
 }
 
-func (h *Hints) listens(c *corev1.Container) bool {
+func (h *Hints) listensOnSystemPort(c *corev1.Container) bool {
 	ports := probedPorts(c)
 	for _, p := range c.Ports {
 		ports = append(ports, int(p.ContainerPort))
 	}
 	for _, wanted := range h.Ports {
 		for _, want := range wanted {
-			if want.IntVal != anyonesPort && slices.Contains(ports, int(want.IntVal)) {
+			if want.IntVal != genericPort && slices.Contains(ports, int(want.IntVal)) {
 				return true
 			}
 		}
@@ -158,10 +163,10 @@ func (h *Hints) listens(c *corev1.Container) bool {
 	return false
 }
 
-// Shows says whether the pod has one of the signs.
-func (h *Hints) Shows(spec *corev1.PodSpec) bool { return shows(spec, h.Signs) }
+// Shows reports whether the pod has one of the signs.
+func (h *Hints) Shows(spec *corev1.PodSpec) bool { return showsSign(spec, h.Signs) }
 
-func shows(spec *corev1.PodSpec, signs []string) bool {
+func showsSign(spec *corev1.PodSpec, signs []string) bool {
 	if len(signs) == 0 {
 		return false
 	}
@@ -170,7 +175,8 @@ func shows(spec *corev1.PodSpec, signs []string) bool {
 		line := strings.ToLower(strings.Join(slices.Concat(c.Command, c.Args), " "))
 		texts = append(texts, c.Name, path.Base(c.Image), noSigns.ReplaceAllString(line, " "))
 		for _, p := range c.Ports {
-			texts, whole = append(texts, p.Name), append(whole, strconv.Itoa(int(p.ContainerPort)))
+			texts = append(texts, p.Name)
+			whole = append(whole, strconv.Itoa(int(p.ContainerPort)))
 		}
 		for _, e := range c.Env {
 			whole = append(whole, strings.ToLower(e.Name+"="+e.Value))
@@ -189,23 +195,23 @@ func shows(spec *corev1.PodSpec, signs []string) bool {
 	})
 }
 
-// CaveatsOf are the texts of the caveats that fit the pod.
+// CaveatsOf returns the texts of the caveats that fit the pod.
 func (h *Hints) CaveatsOf(spec *corev1.PodSpec) (texts []string) {
 	for _, caveat := range h.Caveats {
 		on := slices.ContainsFunc(containersOf(spec), func(c container) bool { return c.isOn(caveat.If) })
-		if (on || shows(spec, caveat.Signs)) && !shows(spec, caveat.Unless) {
+		if (on || showsSign(spec, caveat.Signs)) && !showsSign(spec, caveat.Unless) {
 			texts = append(texts, caveat.Text)
 		}
 	}
 	return texts
 }
 
-// ClusterOf is the value of the first of the variables in Cluster that the pod has, or the Secret and key that hold it; empty
-// without one.
+// ClusterOf returns the value of the first of the variables in Cluster that the pod has, or the Secret and key that hold it. It returns ""
+// if the pod has none.
 func (h *Hints) ClusterOf(spec *corev1.PodSpec) string {
 	for _, name := range h.Cluster {
 		for _, c := range containersOf(spec) {
-			if v := c.lookup(Source(name)); v.Value != (Value{}) {
+			if v := c.lookupSource(Source(name)); v.Value != (Value{}) {
 				return v.Text + path.Join(v.Secret, v.Key)
 			}
 		}
@@ -213,7 +219,7 @@ func (h *Hints) ClusterOf(spec *corev1.PodSpec) string {
 	return ""
 }
 
-// LooseCA is the CA of a pod that encrypts, and has its CA in no Secret. Its path may be unknown. It is nil for other pods.
+// LooseCA returns the CA of a pod that encrypts, and has its CA in no Secret. The path may be unknown. It returns nil for other pods.
 // A CA without a switch or a certificate beside it only offers TLS, as MySQL's --ssl-ca does.
 func (h *Hints) LooseCA(spec *corev1.PodSpec) *FileCA {
 	if slices.ContainsFunc(h.Find(spec), func(c Candidate) bool { return c.Main == "ca.crt" }) {
@@ -221,16 +227,19 @@ func (h *Hints) LooseCA(spec *corev1.PodSpec) *FileCA {
 	}
 	for _, t := range h.TLS {
 		for _, c := range containersOf(spec) {
-			_, serves := c.value(t.Cert)
-			ca, named := c.value(t.CA)
+			_, serves := c.valueOf(t.Cert)
+			ca, named := c.valueOf(t.CA)
 			// A bare flag may stand in a branch of a script that is not taken, so it needs its CA.
 			bare := strings.HasPrefix(string(t.If), "--") && !strings.Contains(string(t.If), "=")
-			if c.isOn(t.If) && (named || !bare) || t.If == "" && t.Cert != "" && (named || serves && !c.helps()) {
+			switchedOn := c.isOn(t.If) && (named || !bare)
+			hasNoSwitch := t.If == "" && t.Cert != ""
+			hasCertificates := named || (serves && !c.isHelper())
+			if switchedOn || (hasNoSwitch && hasCertificates) {
 				return &FileCA{Path: ca.Text}
 			}
 		}
 	}
-	if ca := h.ImageCA; ca != nil && shows(spec, ca.Signs) && !shows(spec, ca.Unless) {
+	if ca := h.ImageCA; ca != nil && showsSign(spec, ca.Signs) && !showsSign(spec, ca.Unless) {
 		return &ca.FileCA
 	}
 	return nil

@@ -25,40 +25,52 @@ type script struct {
 	parsed int
 }
 
-// flag returns a flag's value in the first command or array that has it, else in a string. Within a command the last one counts.
+// findFlagInScript returns a flag's value in the first command or array that has it, else in a string. Within a command the last one counts.
 // Of a script with a syntax error, what comes before the error is read.
-func (s *script) flag(name, source string, quoting int) (value setting, there bool) {
-	if s.parsed += len(source); len(source) > maxScriptBytes || !strings.Contains(source, name) {
+func (s *script) findFlagInScript(name, source string, quoting int) (value setting, there bool) {
+	s.parsed += len(source)
+	if len(source) > maxScriptBytes || !strings.Contains(source, name) {
 		return setting{}, false
 	}
 	source = unescapeKubernetes.Replace(source)
 	words, next := s.parse(source)
-	direct := func(w *syntax.Word) bool {
-		text, rest := split(w)
-		if text == name && len(rest) == 0 {
-			text, rest = split(next[w])
-		} else if after, is := strings.CutPrefix(text, name+"="); is && (quoting == 0 || !strings.Contains(after, " --")) {
-			text = after
-		} else {
-			return false
+	for _, w := range words {
+		value, there = s.flagAt(name, w, next[w], source, quoting)
+		if !there {
+			continue
 		}
-		value, there = s.value(text, rest, source), true
-		return true
-	}
-	if at := slices.IndexFunc(words, direct); at >= 0 {
-		for w := next[words[at]]; w != nil; w = next[w] {
-			direct(w)
+		for later := next[w]; later != nil; later = next[later] {
+			if laterValue, ok := s.flagAt(name, later, next[later], source, quoting); ok {
+				value = laterValue
+			}
 		}
+		return value, true
 	}
 	for _, w := range words {
 		if there || quoting == 0 || s.parsed >= maxParsedBytes {
 			break
 		}
-		if text, rest := split(w); hasLiteral(text, rest, name) {
-			value, there = s.flag(name, unescape.Replace(spell(text, rest, source)), quoting-1)
+		if text, tail := splitLiteralPrefix(w); hasLiteral(text, tail, name) {
+			value, there = s.findFlagInScript(name, unescape.Replace(sourceText(text, tail, source)), quoting-1)
 		}
 	}
 	return value, there
+}
+
+// flagAt returns the flag's value if the word is `name=VALUE`, or is `name` with the value in the following word, which may be nil.
+// While quoting is left, a word with further flags after the = is a nested script, and not a value.
+func (s *script) flagAt(name string, word, following *syntax.Word, source string, quoting int) (value setting, there bool) {
+	text, tail := splitLiteralPrefix(word)
+	if text == name && len(tail) == 0 {
+		text, tail = splitLiteralPrefix(following)
+		return s.resolveWord(text, tail, source), true
+	}
+	after, hasPrefix := strings.CutPrefix(text, name+"=")
+	isNestedScript := quoting != 0 && strings.Contains(after, " --")
+	if !hasPrefix || isNestedScript {
+		return setting{}, false
+	}
+	return s.resolveWord(after, tail, source), true
 }
 
 // unescapeKubernetes turns $$ into $, as the kubelet does (Container.command). The space tells a command from Kubernetes' $(NAME).
@@ -72,14 +84,15 @@ func (s *script) parse(source string) (words []*syntax.Word, next map[*syntax.Wo
 			break
 		}
 		syntax.Walk(statement, func(node syntax.Node) bool {
-			if assign, is := node.(*syntax.Assign); is && assign.Name != nil {
+			if assign, ok := node.(*syntax.Assign); ok && assign.Name != nil {
 				s.assigned[assign.Name.Value] = true
-			} else if w, is := node.(*syntax.Word); is {
+			} else if w, ok := node.(*syntax.Word); ok {
 				words = append(words, w)
 			}
 			list := argumentsOf(node)
 			for i := 1; i < len(list); i++ {
-				if next[list[i-1]] = list[i]; list[0] != nil && list[0].Lit() == "read" && list[i] != nil {
+				next[list[i-1]] = list[i]
+				if list[0] != nil && list[0].Lit() == "read" && list[i] != nil {
 					s.assigned[list[i].Lit()] = true
 				}
 			}
@@ -104,86 +117,92 @@ func argumentsOf(node syntax.Node) (all []*syntax.Word) {
 	return all
 }
 
-// split returns the literal text at a word's start, without quotes, and the parts after it. The word may be nil.
-func split(w *syntax.Word) (text string, rest []syntax.WordPart) {
+// splitLiteralPrefix returns the literal text at a word's start, without quotes, and the parts after it. The word may be nil.
+func splitLiteralPrefix(w *syntax.Word) (text string, tail []syntax.WordPart) {
 	if w == nil {
 		return "", nil
 	}
 	for _, part := range w.Parts {
-		if quoted, is := part.(*syntax.DblQuoted); is {
-			rest = append(rest, quoted.Parts...)
+		if quoted, ok := part.(*syntax.DblQuoted); ok {
+			tail = append(tail, quoted.Parts...)
 		} else {
-			rest = append(rest, part)
+			tail = append(tail, part)
 		}
 	}
 	var literal strings.Builder
-	for ; len(rest) > 0; rest = rest[1:] {
-		if lit, is := rest[0].(*syntax.Lit); is && !strings.Contains(lit.Value, `\`) {
+	for ; len(tail) > 0; tail = tail[1:] {
+		if lit, ok := tail[0].(*syntax.Lit); ok && !strings.Contains(lit.Value, `\`) {
 			literal.WriteString(lit.Value)
-		} else if quoted, is := rest[0].(*syntax.SglQuoted); is && !quoted.Dollar {
+		} else if quoted, ok := tail[0].(*syntax.SglQuoted); ok && !quoted.Dollar {
 			literal.WriteString(quoted.Value)
 		} else {
 			break
 		}
 	}
-	return literal.String(), rest
+	return literal.String(), tail
 }
 
-// spell returns the result of split as it is written.
-func spell(text string, rest []syntax.WordPart, source string) string {
+// sourceText returns the result of splitLiteralPrefix as one text, with the tail as it is written in the source.
+func sourceText(text string, tail []syntax.WordPart, source string) string {
 	all := []string{text}
-	for _, part := range rest {
+	for _, part := range tail {
 		all = append(all, source[part.Pos().Offset():part.End().Offset()])
 	}
 	return strings.Join(all, "")
 }
 
-// hasLiteral ignores substitutions, whose words are visited by themselves.
-func hasLiteral(text string, rest []syntax.WordPart, name string) bool {
-	return strings.Contains(text, name) || slices.ContainsFunc(rest, func(part syntax.WordPart) bool {
-		lit, is := part.(*syntax.Lit)
-		return is && strings.Contains(lit.Value, name)
+// hasLiteral reports whether the literal parts of a word contain name. It ignores substitutions, whose words are visited by themselves.
+func hasLiteral(text string, tail []syntax.WordPart, name string) bool {
+	return strings.Contains(text, name) || slices.ContainsFunc(tail, func(part syntax.WordPart) bool {
+		lit, ok := part.(*syntax.Lit)
+		return ok && strings.Contains(lit.Value, name)
 	})
 }
 
-// value follows a text, $NAME, ${NAME}, ${NAME:?}, $(cat FILE) and Kubernetes' $(NAME). Whatever else the shell would compute is unknown.
-func (s *script) value(text string, rest []syntax.WordPart, source string) setting {
-	if len(rest) == 0 {
-		return s.text(text, len(s.Env))
+// resolveWord returns what a word stands for. It follows a text, $NAME, ${NAME}, ${NAME:?}, $(cat FILE) and Kubernetes' $(NAME).
+// Whatever else the shell would compute is unknown.
+func (s *script) resolveWord(text string, tail []syntax.WordPart, source string) setting {
+	if len(tail) == 0 {
+		return s.resolveText(text, len(s.Env))
 	}
-	written := spell(text, rest, source)
-	if reference.MatchString(written) {
-		return s.text(written, len(s.Env))
+	written := sourceText(text, tail, source)
+	if variableReference.MatchString(written) {
+		return s.resolveText(written, len(s.Env))
 	}
-	if text == "" && len(rest) == 1 {
-		if name := variableOf(rest[0]); name != "" && !s.assigned[name] {
-			return s.text("$("+name+")", len(s.Env))
+	if text == "" && len(tail) == 1 {
+		if name := variableOf(tail[0]); name != "" && !s.assigned[name] {
+			return s.resolveText("$("+name+")", len(s.Env))
 		}
-		if file := fileOf(rest[0]); file != nil {
-			text, rest = split(file)
-			return s.value(text, rest, source).content()
+		if file := fileOf(tail[0]); file != nil {
+			text, tail = splitLiteralPrefix(file)
+			return s.resolveWord(text, tail, source).fileContent()
 		}
 	}
 	return setting{Value: Value{Text: strings.ReplaceAll(written, `"`, "")}, unknown: true}
 }
 
-// variableOf is empty unless the part stands for a variable's whole value.
+// variableOf returns the variable's name if the part stands for its whole value, and "" otherwise.
 func variableOf(part syntax.WordPart) string {
-	p, is := part.(*syntax.ParamExp)
-	if !is || p.Param == nil || p.Excl || p.Length || p.Index != nil || p.Slice != nil || p.Repl != nil ||
-		p.Exp != nil && p.Exp.Op != syntax.ErrorUnset && p.Exp.Op != syntax.ErrorUnsetOrNull {
+	p, ok := part.(*syntax.ParamExp)
+	if !ok || p.Param == nil {
+		return ""
+	}
+	transformsValue := p.Excl || p.Length || p.Index != nil || p.Slice != nil || p.Repl != nil
+	hasOtherExpansion := p.Exp != nil && p.Exp.Op != syntax.ErrorUnset && p.Exp.Op != syntax.ErrorUnsetOrNull
+	if transformsValue || hasOtherExpansion {
 		return ""
 	}
 	return p.Param.Value
 }
 
-// fileOf is the FILE of $(cat FILE) or $(< FILE), else nil.
+// fileOf returns the FILE of $(cat FILE) or $(< FILE), and nil for any other part.
 func fileOf(part syntax.WordPart) *syntax.Word {
-	substitution, is := part.(*syntax.CmdSubst)
-	if !is || len(substitution.Stmts) != 1 {
+	substitution, ok := part.(*syntax.CmdSubst)
+	if !ok || len(substitution.Stmts) != 1 {
 		return nil
 	}
-	switch statement := substitution.Stmts[0]; {
+	statement := substitution.Stmts[0]
+	switch {
 	case statement.Cmd == nil && len(statement.Redirs) == 1 && statement.Redirs[0].Op == syntax.RdrIn:
 		return statement.Redirs[0].Word
 	case len(argumentsOf(statement.Cmd)) == 2 && argumentsOf(statement.Cmd)[0].Lit() == "cat":

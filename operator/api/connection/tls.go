@@ -117,10 +117,10 @@ func portNumber(c *corev1.Container, port intstr.IntOrString) int {
 // MountedCAs returns the keys of mounted Secrets that may have the CA of a pod that speaks TLS. A place that the hints name wins,
 // whatever its switch says. Otherwise variables and files count by their names, and a client should trust all that exist.
 func (h *Hints) MountedCAs(spec *corev1.PodSpec) []Value {
-	servers := slices.DeleteFunc(containersOf(spec), container.helps)
+	servers := slices.DeleteFunc(containersOf(spec), container.isHelper)
 	for _, t := range h.TLS {
 		for _, c := range servers {
-			if ca := c.lookup(t.CA); ca.Secret != "" {
+			if ca := c.lookupSource(t.CA); ca.Secret != "" {
 				return []Value{ca.Value}
 			}
 		}
@@ -145,11 +145,11 @@ func (c container) namedCAs() (all []Value) {
 		if !namesCA(e.Name) {
 			continue
 		}
-		if found := c.text(e.Value, i); found.mounted {
+		if found := c.resolveText(e.Value, i); found.mounted {
 			all = append(all, found.Value)
 		}
 	}
-	for _, f := range c.files() {
+	for _, f := range c.secretFiles() {
 		if f.key != "" && namesCA(path.Base(f.path)) {
 			all = append(all, Value{Secret: f.secret, Key: f.key})
 		}
@@ -159,8 +159,8 @@ func (c container) namedCAs() (all []Value) {
 
 // possibleCAs returns the key ca.crt, as cert-manager writes it, of each Secret with certificates that is mounted as a whole.
 func (c container) possibleCAs() (all []Value) {
-	for _, f := range c.files() {
-		if f.key == "" && among(wordsOf(f.secret+" "+f.path), certificateWords) {
+	for _, f := range c.secretFiles() {
+		if f.key == "" && containsAny(wordsOf(f.secret+" "+f.path), certificateWords) {
 			all = append(all, Value{Secret: f.secret, Key: "ca.crt"})
 		}
 	}
@@ -169,5 +169,5 @@ func (c container) possibleCAs() (all []Value) {
 
 func namesCA(name string) bool {
 	words := wordsOf(name)
-	return among(words, caWords) && !among(words, notCertificateWords)
+	return containsAny(words, caWords) && !containsAny(words, notCertificateWords)
 }

@@ -145,13 +145,15 @@ type RemovedMember struct {
 	Since metav1.Time `json:"since"`
 }
 
-// Shipped says whether the record is for an action that comes with the ACM.
+// Shipped reports whether the record is for an action that comes with the ACM.
 func (r *ActionRecord) Shipped() bool { return r.Digest == "" && r.Need.ByACM }
 
-// OwesUndo says whether the record stays until an undo has succeeded.
-func (r *ActionRecord) OwesUndo() bool { return r.Undo != nil || r.Shipped() && r.Need.Undo }
+// OwesUndo reports whether the record stays until an undo has succeeded.
+func (r *ActionRecord) OwesUndo() bool {
+	return r.Undo != nil || (r.Shipped() && r.Need.Undo)
+}
 
-// ActionFor is the action for a need; nil when there is none.
+// ActionFor returns the action for a need, or nil.
 func (s *PolicySpec) ActionFor(need string) *Action {
 	for i := range s.Actions {
 		if s.Actions[i].Need == need {
@@ -161,7 +163,7 @@ func (s *PolicySpec) ActionFor(need string) *Action {
 	return nil
 }
 
-// Digest changes with the call and the undo. The API server sends the keys of a body sorted.
+// Digest returns a hash of the call and the undo. It is stable, because the API server sends the keys of a body sorted.
 func (a *Action) Digest() string {
 	text, err := json.Marshal([]*Call{&a.Call, a.Undo})
 	if err != nil {

@@ -91,7 +91,7 @@ const (
 // +listType=set
 type Holds []Held
 
-// Has says whether the step is held.
+// Has reports whether the step is held.
 func (h Holds) Has(step Held) bool { return len(h) == 0 || slices.Contains(h, step) }
 
 // Guards is what a stand-in knows of its workload, which is its owner.
@@ -161,7 +161,7 @@ type Guards struct {
 	SuspendedSince *metav1.Time `json:"suspendedSince,omitempty"`
 }
 
-// Held is Holds, and nil for all. The lists of Guards are pointers, since released programs may compare a Guards with ==.
+// Held returns Holds, or nil if all steps are held. The lists of Guards are pointers, since released programs may compare a Guards with ==.
 func (g *Guards) Held() Holds {
 	if g.Holds == nil {
 		return nil
@@ -169,7 +169,7 @@ func (g *Guards) Held() Holds {
 	return *g.Holds
 }
 
-// OwnedBy is Owners, and nil for none.
+// OwnedBy returns Owners, or nil.
 func (g *Guards) OwnedBy() []metav1.OwnerReference {
 	if g.Owners == nil {
 		return nil
@@ -177,10 +177,10 @@ func (g *Guards) OwnedBy() []metav1.OwnerReference {
 	return *g.Owners
 }
 
-// StandsIn says whether the set stands in for a guarded workload. A nil set does not.
+// StandsIn reports whether the set stands in for a guarded workload. A nil set does not.
 func (s *LiStatefulSet) StandsIn() bool { return s != nil && s.Spec.Guards != nil }
 
-// RevisionOf is the revision at which the index's pod comes back after a delete; empty when that is not known.
+// RevisionOf returns the revision at which the index's pod comes back after a delete, or "" if that is not known.
 func (g *Guards) RevisionOf(index int32) string {
 	if index < g.Partition {
 		return g.CurrentRevision
@@ -188,13 +188,13 @@ func (g *Guards) RevisionOf(index int32) string {
 	return g.Revision
 }
 
-// Updates says whether deleting the pod brings it back at another revision than the approved one.
+// Updates reports whether deleting the pod brings it back at another revision than the approved one.
 func (g *Guards) Updates(pod *StatefulPod) bool {
 	next := g.RevisionOf(pod.Spec.Index)
 	return next != "" && next != pod.Spec.Revision
 }
 
-// PausedBy names what a user removes to end a pause.
+// PausedBy returns the name of the field or annotation that a user removes to end a pause.
 func (s *LiStatefulSet) PausedBy() string {
 	if s.StandsIn() {
 		return "the " + s.Spec.Guards.Kind + "'s annotation assent.dev/paused (or a Policy's spec.paused)"

@@ -11,14 +11,14 @@ import (
 // UnmarshalJSON leaves out a set that cannot be decoded, and names it in Unreadable. An earlier CRD has admitted such sets, and one
 // of them must not hide the sets of all other teams.
 func (l *LiStatefulSetList) UnmarshalJSON(raw []byte) error {
-	read, unreadable, err := readable[LiStatefulSet](raw)
+	read, unreadable, err := decodeReadableItems[LiStatefulSet](raw)
 	*l = LiStatefulSetList{TypeMeta: read.TypeMeta, ListMeta: read.ListMeta, Items: read.Items, Unreadable: unreadable}
 	return err
 }
 
 // UnmarshalJSON leaves out the StatefulPods that have a PVC template of such a set.
 func (l *StatefulPodList) UnmarshalJSON(raw []byte) error {
-	read, _, err := readable[StatefulPod](raw)
+	read, _, err := decodeReadableItems[StatefulPod](raw)
 	*l = StatefulPodList(read)
 	return err
 }
@@ -30,8 +30,9 @@ type listOf[T any] struct {
 	Items           []T `json:"items"`
 }
 
-func readable[T any](raw []byte) (list listOf[T], unreadable []string, err error) {
-	if kubejson.Unmarshal(raw, &list) == nil {
+// decodeReadableItems decodes a list. It leaves out each item that cannot be decoded, and names it in unreadable.
+func decodeReadableItems[T any](raw []byte) (list listOf[T], unreadable []string, err error) {
+	if err := kubejson.Unmarshal(raw, &list); err == nil {
 		return list, nil, nil
 	}
 	var each listOf[json.RawMessage]

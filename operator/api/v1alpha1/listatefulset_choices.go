@@ -152,7 +152,7 @@ type Retention struct {
 	Reuse *bool `json:"reuse,omitempty"`
 }
 
-// SwapOrder says whether the replacement comes first, or the old pod goes first.
+// SwapOrder reports whether the replacement comes first, or the old pod goes first.
 type SwapOrder string
 
 // Swap orders.
@@ -174,7 +174,7 @@ const (
 
 // Swap says how a pod moves to another node for good.
 type Swap struct {
-	// Order says whether the replacement starts before the old pod leaves. It follows from spec.identity: AddFirst for Incarnation,
+	// Order reports whether the replacement starts before the old pod leaves. It follows from spec.identity: AddFirst for Incarnation,
 	// RemoveFirst for Index.
 	// +optional
 	// +kubebuilder:validation:Enum=AddFirst;RemoveFirst

@@ -387,7 +387,7 @@ type Decider struct {
 	ACM string `json:"acm"`
 }
 
-// Decider is the one that the spec names.
+// Decider returns the policy and the ACM that the spec names.
 func (s *LiStatefulSet) Decider() *Decider { return &Decider{Policy: s.Spec.Policy, ACM: s.ACMName()} }
 
 // CanaryStatus is how far one canary is.

@@ -42,13 +42,13 @@ func OperationName(set string, block int32, t OperationType, sequence int64) str
 	return fmt.Sprintf("%s-%d-%s-%d", set, block, t.Short(), sequence)
 }
 
-// ApplicationName is the application of the set: spec.application, or the set's own name.
+// ApplicationName returns spec.application, or else the set's name.
 func (s *LiStatefulSet) ApplicationName() string { return cmp.Or(s.Spec.Application, s.Name) }
 
-// ACMName is the entry of the operator's configuration that decides: spec.acm, or "default".
+// ACMName returns the name of the ACM that decides: spec.acm, or else "default".
 func (s *LiStatefulSet) ACMName() string { return cmp.Or(s.Spec.ACM, "default") }
 
-// ReusesClaims says whether an index that comes back gets its old PVCs: spec.retention.reuse, true by default.
+// ReusesClaims reports whether an index that comes back gets its old PVCs: spec.retention.reuse, true by default.
 func (s *LiStatefulSet) ReusesClaims() bool {
 	r := s.Spec.Retention
 	return r == nil || r.Reuse == nil || *r.Reuse
@@ -57,7 +57,7 @@ func (s *LiStatefulSet) ReusesClaims() bool {
 // GoverningService names the Service under which the pods get their DNS names: spec.serviceName, or the set's own name.
 func (s *LiStatefulSet) GoverningService() string { return cmp.Or(s.Spec.ServiceName, s.Name) }
 
-// FirstIndex is where the indices begin: spec.ordinals.start, or 0.
+// FirstIndex returns the lowest index: spec.ordinals.start, or 0.
 func (s *LiStatefulSet) FirstIndex() int32 {
 	if s.Spec.Ordinals == nil {
 		return 0

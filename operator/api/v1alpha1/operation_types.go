@@ -109,12 +109,12 @@ const (
 	Superseded InstanceState = "Superseded"
 )
 
-// InFlight says whether the state counts against budgets.
+// InFlight reports whether the step is approved and has not ended. Such a step counts against the caps.
 func (s InstanceState) InFlight() bool {
 	return s == Granted || s == Acting || s == Holding || s == Verifying
 }
 
-// Ended says whether the state is terminal.
+// Ended reports whether the state is terminal.
 func (s InstanceState) Ended() bool {
 	return s == Succeeded || s == Withdrawn || s == Superseded
 }
@@ -146,7 +146,7 @@ type Operation struct {
 	Status OperationStatus `json:"status,omitempty"`
 }
 
-// Ended says whether every instance has ended.
+// Ended reports whether every instance has ended.
 func (o *Operation) Ended() bool {
 	if len(o.Status.Instances) < len(o.Spec.Instances) {
 		return false

@@ -78,7 +78,7 @@ type StagedIndex struct {
 	// Index of the pod.
 	// +kubebuilder:validation:Minimum=0
 	Index int32 `json:"index"`
-	// Presence says whether the pod should exist.
+	// Presence reports whether the pod should exist.
 	// +kubebuilder:validation:Enum=Present;Absent
 	Presence Presence `json:"presence"`
 	// Revision wanted; empty when absent, and for a guarded pod that may stay as it is.
@@ -96,7 +96,7 @@ type StagedIndex struct {
 type MaintenanceWish struct {
 	// Index of the pod.
 	Index int32 `json:"index"`
-	// Mode says whether the pod leaves the node for a while or for good.
+	// Mode reports whether the pod leaves the node for a while or for good.
 	// +kubebuilder:validation:Enum=temporary;permanent
 	Mode string `json:"mode"`
 	// Cause: maintenance (a mark on the Node), eviction, node-lost (proof that the node is gone).

@@ -39,7 +39,7 @@ type PolicyList struct {
 	Items           []Policy `json:"items"`
 }
 
-// PolicyMode says whether a Policy holds steps.
+// PolicyMode reports whether a Policy holds steps.
 //
 // +kubebuilder:validation:Enum=Enforce;Observe
 type PolicyMode string
@@ -305,7 +305,7 @@ const (
 	PolicyMembersVisible = "MembersVisible"
 )
 
-// MaxPolicySets is how many sets the status of a Policy tells of.
+// MaxPolicySets is the maximum number of sets in the status of a Policy.
 const MaxPolicySets = 32
 
 // PolicyStatus is what the ACM says of a Policy.
@@ -349,7 +349,7 @@ type PolicySet struct {
 	Members []PolicyMember `json:"members,omitempty"`
 }
 
-// PolicyMember says whether the ACM can see one member.
+// PolicyMember reports whether the ACM can see one member.
 type PolicyMember struct {
 	// Pod is the member's pod.
 	Pod string `json:"pod"`

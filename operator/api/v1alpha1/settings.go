@@ -9,7 +9,8 @@ import (
 // ACM's collectors, such as assent.dev/kafka-port. The operator passes them on, and never reads or writes one.
 var settingSuffixes = []string{"-port", "-security", "-first-id", "-arbitrator"}
 
-// IsSetting says whether an annotation is such a setting.
+// IsSetting reports whether an annotation is such a setting.
 func IsSetting(key string) bool {
-	return strings.HasPrefix(key, AnnotationParameterPrefix) && slices.ContainsFunc(settingSuffixes, func(suffix string) bool { return strings.HasSuffix(key, suffix) })
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(key, suffix) }
+	return strings.HasPrefix(key, AnnotationParameterPrefix) && slices.ContainsFunc(settingSuffixes, hasSuffix)
 }
