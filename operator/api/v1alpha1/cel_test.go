@@ -276,7 +276,7 @@ var refusals = map[string]refusal{
 	},
 	"another block of a PodIndex": {
 		object: "podindex", created: true, edit: set("spec.block", int64(1)),
-		field: "spec.block", advice: "never change",
+		field: "spec.block", advice: "spec.block: cannot be changed",
 	},
 	"another target of an Operation": {
 		object: "operation", created: true, edit: set("spec.target.revision", "etcd-3"),
@@ -303,7 +303,7 @@ var refusals = map[string]refusal{
 	},
 	"another index of a StatefulPod": {
 		object: "statefulpod", created: true, edit: set("spec.index", int64(1)),
-		field: "spec.index", advice: "an identity never changes",
+		field: "spec.index", advice: "spec.incarnation: cannot be changed",
 	},
 }
 

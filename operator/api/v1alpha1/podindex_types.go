@@ -22,7 +22,7 @@ const BlockSize = 256
 // +kubebuilder:printcolumn:name="Settled",type=integer,JSONPath=`.status.settled`
 // +kubebuilder:printcolumn:name="Open",type=integer,JSONPath=`.status.open`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:validation:XValidation:rule="self.spec.set == oldSelf.spec.set && self.spec.block == oldSelf.spec.block && self.spec.application == oldSelf.spec.application",message="spec.set, spec.application and spec.block: never change"
+// +kubebuilder:validation:XValidation:rule="self.spec.set == oldSelf.spec.set && self.spec.block == oldSelf.spec.block && self.spec.application == oldSelf.spec.application",message="spec.set, spec.application and spec.block: cannot be changed"
 type PodIndex struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`

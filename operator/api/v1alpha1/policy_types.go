@@ -21,7 +21,7 @@ import (
 // +kubebuilder:printcolumn:name="Revision",type=string,JSONPath=`.status.revision`
 // +kubebuilder:printcolumn:name="Members",type=string,JSONPath=`.status.conditions[?(@.type=="MembersVisible")].reason`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z][a-z0-9-]{0,62}$')",message="metadata.name: a label has to name this Policy; write at most 63 lower-case letters, digits and '-', a letter first"
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z][a-z0-9-]{0,62}$')",message="metadata.name: must be usable as the value of the label assent.dev/policy; write at most 63 lower-case letters, digits and '-', a letter first"
 type Policy struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -53,8 +53,8 @@ const (
 // PolicySpec is what the team wants.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.extends) != has(self.bundle)",message="write either extends, which names a bundle of the cluster such as default, or bundle"
-// +kubebuilder:validation:XValidation:rule="has(self.targets) || !has(self.holds) && !has(self.applicationLabel) && !has(self.size) && !has(self.busyWhen)",message="holds, applicationLabel, size and busyWhen are about what targets selects; write targets, or remove them"
-// +kubebuilder:validation:XValidation:rule="!has(self.application) || !has(self.applicationLabel)",message="write either application, for one, or applicationLabel, for one for each value of that label"
+// +kubebuilder:validation:XValidation:rule="has(self.targets) || !has(self.holds) && !has(self.applicationLabel) && !has(self.size) && !has(self.busyWhen)",message="holds, applicationLabel, size and busyWhen apply only together with targets; write targets, or remove them"
+// +kubebuilder:validation:XValidation:rule="!has(self.application) || !has(self.applicationLabel)",message="write either application, for a single application, or applicationLabel, for one application per label value"
 type PolicySpec struct {
 	PolicyRules  `json:",inline"`
 	GuardOptions `json:",inline"`

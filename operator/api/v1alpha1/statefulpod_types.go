@@ -50,7 +50,7 @@ type StatefulPodList struct {
 
 // StatefulPodSpec is what is approved.
 //
-// +kubebuilder:validation:XValidation:rule="self.set == oldSelf.set && self.application == oldSelf.application && self.index == oldSelf.index && self.incarnation == oldSelf.incarnation",message="spec.set, spec.application, spec.index and spec.incarnation: an identity never changes"
+// +kubebuilder:validation:XValidation:rule="self.set == oldSelf.set && self.application == oldSelf.application && self.index == oldSelf.index && self.incarnation == oldSelf.incarnation",message="spec.set, spec.application, spec.index and spec.incarnation: cannot be changed"
 type StatefulPodSpec struct {
 	// Set that the pod belongs to.
 	Set string `json:"set"`

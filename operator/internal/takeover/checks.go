@@ -38,7 +38,7 @@ func checkOldOwner(v *view, old client.Object, r *report) {
 	checkManagers(old, r)
 	checkSelectors(v, r)
 	if v.set != nil && v.statefulSet != nil {
-		r.addRefusal("both a StatefulSet and a LiStatefulSet are named %s; see that the one without pods owns no PVC, and delete it", v.name)
+		r.addRefusal("both a StatefulSet and a LiStatefulSet are named %s; check that the one without pods owns no PVC, and delete it", v.name)
 	}
 	for i := range v.operations.Items {
 		if o := &v.operations.Items[i]; !o.Ended() {
@@ -115,7 +115,7 @@ func checkPod(v *view, name string, controller client.Object, pvcs []v1alpha1.Vo
 	pod := findByName(v.pods.Items, name)
 	switch {
 	case pod == nil || pod.DeletionTimestamp != nil || statefulpod.Terminal(pod):
-		r.addRefusal("pod %s is missing or ends; wait until it is back, or lower replicas", name)
+		r.addRefusal("pod %s is missing or terminating; wait until it is back, or lower replicas", name)
 		return nil
 	case !metav1.IsControlledBy(pod, controller):
 		r.addRefusal("pod %s does not belong to %s; delete the pod if nobody needs it", name, kindAndName(controller))

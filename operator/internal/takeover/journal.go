@@ -49,7 +49,7 @@ func readJournal(stored *corev1.ConfigMap) (*journal, error) {
 	isTakeOver := j.Command == commandTakeOver && j.Set != nil
 	isGiveBack := j.Command == commandGiveBack && j.StatefulSet != nil
 	if err != nil || !(isTakeOver || isGiveBack) {
-		return nil, fmt.Errorf("the ConfigMap %s is not as this command writes it; undo the edit, or rename it if it is yours", stored.Name)
+		return nil, fmt.Errorf("the ConfigMap %s is not a valid journal of this command; undo the edit, or rename it if it is yours", stored.Name)
 	}
 	return j, nil
 }

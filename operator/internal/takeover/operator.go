@@ -25,9 +25,9 @@ func (m *move) checkOperatorAndPolicy(ctx context.Context, set *v1alpha1.LiState
 	case missing:
 		r.addRefusal("policy %s: %s", set.Spec.Policy, why)
 	case strings.Contains(answer, admission.PolicyUnanswered):
-		return "the ACM to say that it has the policy; nothing is changed before"
+		return "the ACM to confirm that it has the policy; nothing is changed until then"
 	case !strings.Contains(answer, admission.PolicyFound):
-		return "the operator's webhook to answer; nothing is changed before"
+		return "the operator's webhook to answer; nothing is changed until then"
 	}
 	return ""
 }

@@ -95,7 +95,7 @@ func (m *move) runNextStep(ctx context.Context) (bool, error) {
 	j := v.journal
 	switch {
 	case j == nil && guard.IsGroup(v.standIn):
-		return false, fmt.Errorf("%s is pods that Policy %s selects, and %s creates them; %s moves only a %s, so leave them as they are",
+		return false, fmt.Errorf("%s is a group of pods that Policy %s selects, and %s creates them; %s moves only a %s, so leave them as they are",
 			m.Name, v.standIn.Spec.Policy, guard.Maker(v.standIn), m.commandName(), fromKind)
 	case j != nil && j.Command != m.commandName():
 		return false, fmt.Errorf("a %s of %s is not finished; run kubectl assent %[1]s %[2]s first", j.Command, m.Name)
@@ -163,7 +163,7 @@ func (m *move) dryRunNewOwner(ctx context.Context, v *view, target client.Object
 	o.SetGenerateName("dry-run-")
 	err := kube.Create(ctx, m.Client, o, v.unknownOf(o), client.DryRunAll, client.FieldValidation("Strict"))
 	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err) {
-		r.addRefusal("the API server would not take the %s; correct what it names: %v", kindOf(o), err)
+		r.addRefusal("the API server would reject the %s; correct this error: %v", kindOf(o), err)
 		return nil
 	}
 	return err
@@ -194,7 +194,7 @@ func (m *move) resumeMove(ctx context.Context, v *view) (bool, error) {
 		return false, fmt.Errorf("deleting ConfigMap %s: %w", v.journalConfigMap.Name, err)
 	}
 	m.begun = false
-	return true, errors.Join(m.printOnce(fmt.Sprintf("%s %s has all pods.", kindOf(target), m.Name)), printManifests(m.Out, v, target))
+	return true, errors.Join(m.printOnce(fmt.Sprintf("%s %s now owns all pods.", kindOf(target), m.Name)), printManifests(m.Out, v, target))
 }
 
 // applyWrites sends the writes in order. It stops without an error if somebody else wrote first: the next read shows what is left to do.

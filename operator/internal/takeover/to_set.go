@@ -137,7 +137,7 @@ func takeOptions(old *appsv1.StatefulSet, policy string, spec *v1alpha1.LiStatef
 	options := old.ObjectMeta.DeepCopy()
 	metav1.SetMetaDataLabel(options, v1alpha1.LabelPolicy, policy)
 	r.refusals = append(r.refusals, guard.ReadOptions(options, spec)...)
-	r.addNote("Policy %s decides when a pod may be touched.", policy)
+	r.addNote("Policy %s decides when a pod may be updated, evicted or removed.", policy)
 	strategy := old.Spec.UpdateStrategy
 	if strategy.Type == appsv1.OnDeleteStatefulSetStrategyType && spec.Paused == "" {
 		spec.Paused = v1alpha1.PausedRollout
@@ -164,7 +164,7 @@ func toTemplate(old *appsv1.StatefulSet, r *report) ([]byte, error) {
 	t.Annotations = usersAnnotations(t.Annotations)
 	for _, key := range keys {
 		if _, kept := mergeMaps(t.Labels, t.Annotations)[key]; !kept {
-			r.addNote("The template loses %s: such names are the operator's own.", key)
+			r.addNote("The template loses %s: such names are reserved for the operator.", key)
 		}
 	}
 	raw, err := json.Marshal(t)
@@ -179,10 +179,10 @@ func toTemplate(old *appsv1.StatefulSet, r *report) ([]byte, error) {
 
 func checkStatefulSet(v *view, r *report) {
 	if len(v.name) > longestName {
-		r.addRefusal("metadata.name: a LiStatefulSet's has at most %d characters; keep the StatefulSet and guard it", longestName)
+		r.addRefusal("metadata.name: a LiStatefulSet's name has at most %d characters; keep the StatefulSet and guard it", longestName)
 	}
 	if old := v.statefulSet; old.Status.ObservedGeneration != old.Generation {
-		r.addRefusal("Kubernetes has not taken up its last edit; wait for kubectl rollout status")
+		r.addRefusal("the StatefulSet controller has not observed its last edit; wait for kubectl rollout status")
 	}
 	for _, o := range v.operatorObjects() {
 		if len(o.GetOwnerReferences()) == 0 {

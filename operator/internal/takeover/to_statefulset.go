@@ -167,11 +167,11 @@ func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) 
 	}{
 		{s.DeletionProtection, "spec.deletionProtection: a StatefulSet has none; set it to false"},
 		{len(s.Canaries) > 0, "spec.canaries: a StatefulSet has one template; promote or remove the canaries"},
-		{s.Revision != "", "spec.revision: a StatefulSet runs its template; copy that Revision's into spec.template and remove the field"},
-		{s.Restore == v1alpha1.RestoreRequireApproval, "spec.restore: a StatefulSet brings a lost pod back without asking; remove the field if that is safe"},
+		{s.Revision != "", "spec.revision: a StatefulSet runs its template; copy that Revision's template into spec.template and remove the field"},
+		{s.Restore == v1alpha1.RestoreRequireApproval, "spec.restore: a StatefulSet recreates a lost pod without an approval; remove the field if that is safe"},
 		{!set.ReusesClaims(), "spec.retention.reuse: a StatefulSet reuses old PVCs; remove the field if that is safe"},
 		{t.Decoded.Spec.Hostname != "", "spec.template.spec.hostname: a StatefulSet overwrites it; remove the field"},
-		{set.Status.ObservedGeneration != set.Generation, "the operator has not taken up the set's last edit; see that it runs, and wait"},
+		{set.Status.ObservedGeneration != set.Generation, "the operator has not observed the set's last edit; check that it runs, and wait"},
 	} {
 		if c.applies {
 			r.addRefusal("%s", c.text)
@@ -199,9 +199,9 @@ func checkSetPods(v *view, next *appsv1.StatefulSet, r *report) {
 	for _, s := range v.statefulPods.Items {
 		switch {
 		case s.Spec.Incarnation > 0:
-			r.addRefusal("pod %s has a name that no StatefulSet gives; keep the set, or move its data to a new StatefulSet", s.Name)
+			r.addRefusal("pod %s was renamed by a swap, and a StatefulSet cannot have that name; keep the set, or move its data to a new StatefulSet", s.Name)
 		case !slices.Contains(wanted, s.Name):
-			r.addRefusal("pod %s lies behind a gap in the indices, or is being scaled in; empty spec.reservedIndices and spec.scaleIn.indices, and wait", s.Name)
+			r.addRefusal("pod %s comes after a gap in the indices, or is being scaled in; empty spec.reservedIndices and spec.scaleIn.indices, and wait", s.Name)
 		default:
 			if pod := checkPod(v, s.Name, &s, set.Spec.VolumeClaimTemplates, r); pod != nil {
 				checkSetPod(pod, desiredRevision(v, s.Spec.Index), next, r)
@@ -238,7 +238,7 @@ func checkSetPod(pod *corev1.Pod, revision string, next *appsv1.StatefulSet, r *
 		r.addRefusal("pod %s is known under Service %s, and would come back under %s; remove spec.template.spec.subdomain", pod.Name, now, next.Spec.ServiceName)
 	}
 	if statefulpod.Gated(pod) {
-		r.addRefusal("pod %s has the readiness gate %s, which nobody would serve; remove spec.trafficDrain, then restart the pods with spec.restart",
+		r.addRefusal("pod %s has the readiness gate %s, which no controller would set; remove spec.trafficDrain, then restart the pods with spec.restart",
 			pod.Name, v1alpha1.GateInService)
 	}
 }

@@ -57,7 +57,7 @@ type view struct {
 func readView(ctx context.Context, c client.Reader, namespace, name string) (*view, error) {
 	v := &view{namespace: namespace, name: name}
 	if err := v.readOwners(ctx, &kube.Reads{From: c, Namespace: namespace}); meta.IsNoMatchError(err) {
-		return nil, errors.New("this cluster does not know LiStatefulSets; install Assent first, or check --context")
+		return nil, errors.New("this cluster has no CRD for LiStatefulSets; install Assent first, or check --context")
 	} else if err != nil {
 		return nil, err
 	}

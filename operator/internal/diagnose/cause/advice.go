@@ -47,7 +47,7 @@ const redisNotOnDisk = "redis_replication.not_on_disk"
 const podAvailable = "its Pod is available"
 
 var (
-	adviceRetried   = advice{endsWhen: "the operator has asked again, by itself", queued: true, whomToAsk: platformRunsAssent}
+	adviceRetried   = advice{endsWhen: "the operator has retried the request, which it does by itself", queued: true, whomToAsk: platformRunsAssent}
 	adviceNoAnswer  = advice{endsWhen: "an ACM answers in time", oftenStuck: true, ways: []way{callOff, forceStep}, details: []way{acmPods}, whomToAsk: platformRunsAssent}
 	adviceNoFacts   = advice{endsWhen: "the ACM gets fresh facts from the application", followsFromDownPod: true, ways: []way{callOff, forceStep}, details: []way{acmLog}}
 	adviceBadPolicy = advice{endsWhen: "the policy is corrected", needsPerson: true, ways: []way{editPolicy, callOff, forceStep}}
@@ -56,15 +56,15 @@ var (
 	adviceFinal     = advice{
 		endsWhen: "the team accepts the outage or adds a member; waiting does not help", ofPolicy: true, needsPerson: true, ways: []way{callOff, acceptOutage, skipChecks},
 	}
-	adviceSettling      = advice{endsWhen: "the pause after the members' last change is over, by itself", ofPolicy: true, queued: true, followsFromDownPod: true}
-	adviceCatchingUp    = advice{endsWhen: "the member has caught up, by itself unless it is cut off; kubectl assent why tells which", ofPolicy: true, followsFromDownPod: true, ways: []way{callOff, skipLag}}
+	adviceSettling      = advice{endsWhen: "the pause after the members' last change is over, which happens by itself", ofPolicy: true, queued: true, followsFromDownPod: true}
+	adviceCatchingUp    = advice{endsWhen: "the member has caught up, which happens by itself unless it is cut off; kubectl assent why shows whether it is", ofPolicy: true, followsFromDownPod: true, ways: []way{callOff, skipLag}}
 	adviceMemberRemoved = advice{
 		endsWhen: "you have added the member again, as its bundle's page says, or the scale-in is finished", podDown: true, needsPerson: true,
 		ways: []way{finishScaleIn}, details: []way{podLog},
 	}
 	adviceFloor    = advice{endsWhen: "the platform's floor policy no longer objects", ofPolicy: true, ways: []way{skipChecks, callOff}}
 	adviceDeferred = advice{
-		endsWhen: "the policy no longer objects; it is asked whenever the facts change", ofPolicy: true, ways: []way{callOff, skipChecks},
+		endsWhen: "the policy approves; it is evaluated again whenever the facts change", ofPolicy: true, ways: []way{callOff, skipChecks},
 	}
 )
 
@@ -87,7 +87,7 @@ var byDataRisk = map[string]advice{
 // byCode has the advice for the system's reason codes. A policy that uses the same code does not get this advice.
 var byCode = map[string]advice{
 	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", podDown: true, oftenStuck: true, ways: []way{outOfService, rebuildOffDeadNode}, details: []way{describeNode}, repairOnly: true, whomToAsk: platformRunsNodes},
-	CodeNodeClosed:      {endsWhen: "its node is open again", podDown: true, ways: []way{openNode}, repairOnly: true, whomToAsk: platformRunsNodes},
+	CodeNodeClosed:      {endsWhen: "its node is schedulable again", podDown: true, ways: []way{openNode}, repairOnly: true, whomToAsk: platformRunsNodes},
 	CodeUnschedulable:   {endsWhen: "a node has room for the Pod", podDown: true, oftenStuck: true, ways: []way{reopenLastNode, editSet, takeBack}, details: []way{describePod}, whomToAsk: platformRunsNodes},
 	CodeImage:           {endsWhen: "the image can be pulled", podDown: true, oftenStuck: true, ways: []way{setImage, takeBack}, details: []way{describePod}},
 	CodeCrashes:         {endsWhen: "the container stays up", podDown: true, oftenStuck: true, ways: []way{editSet, rebuildCorruptMember, takeBack}, details: []way{podLog}},
@@ -100,37 +100,37 @@ var byCode = map[string]advice{
 	CodePVCLost:         {endsWhen: "the node is back with its disk, or the pod has new PVCs", podDown: true, needsPerson: true, ways: []way{replaceLostPVCs, rebuildLostMember, consentToRebuild}, details: []way{describePVCs}},
 	CodeUnderWay:        {endsWhen: "Kubernetes has carried the step out", underWay: true, details: []way{describePod}},
 
-	acmrequest.CodeNotAsked:        {endsWhen: "the operator has asked, and an ACM has answered", queued: true, details: []way{operatorPods}, whomToAsk: platformRunsAssent},
+	acmrequest.CodeNotAsked:        {endsWhen: "the operator has sent its request, and an ACM has answered", queued: true, details: []way{operatorPods}, whomToAsk: platformRunsAssent},
 	acmrequest.CodeUnavailable:     adviceNoAnswer,
 	acmrequest.CodeTimeout:         adviceNoAnswer,
 	acmrequest.CodeNotDeciding:     adviceRetried,
 	acmrequest.CodeGrantExpired:    adviceRetried,
 	acmrequest.CodeStateChanged:    adviceRetried,
 	acmrequest.CodeForced:          {endsWhen: "the forced step is done", queued: true, repairOnly: true},
-	acmrequest.CodeMalformed:       {endsWhen: "the versions of operator and ACM fit", needsPerson: true, ways: []way{callOff, forceStep}, details: []way{acmLog}, whomToAsk: platformRunsAssent},
+	acmrequest.CodeMalformed:       {endsWhen: "the versions of the operator and the ACM are compatible", needsPerson: true, ways: []way{callOff, forceStep}, details: []way{acmLog}, whomToAsk: platformRunsAssent},
 	acmrequest.CodeRefused:         {endsWhen: "the ACM accepts the operator's request", needsPerson: true, ways: []way{callOff, forceStep}, details: []way{acmLog}, whomToAsk: platformRunsAssent},
 	acmrequest.CodeCapFull:         {endsWhen: "one more pod may be down", queued: true, followsFromDownPod: true, ways: []way{callOff}},
-	acmrequest.CodePodBusy:         {endsWhen: "what the message names has ended", queued: true, followsFromDownPod: true},
+	acmrequest.CodePodBusy:         {endsWhen: "the pod's other step or state in the message has ended", queued: true, followsFromDownPod: true},
 	acmrequest.CodeOnlyCopy:        {endsWhen: "another pod has the data, the node stays, or the team gives the data up", oftenStuck: true, followsFromDownPod: true, ways: []way{giveUpDisk, callOff}, repairOnly: true},
 	acmrequest.CodeSwaps:           {endsWhen: "one of the open swaps ends", queued: true, followsFromDownPod: true, ways: []way{allowMoreSwaps}},
-	acmrequest.CodePreparing:       {endsWhen: "the pod that prepares is done", queued: true, followsFromDownPod: true},
-	acmrequest.CodeFactsBehind:     {endsWhen: "the ACM has facts from after the last step, by itself", queued: true, followsFromDownPod: true, whomToAsk: platformRunsAssent},
-	acmrequest.CodeActionFailed:    {endsWhen: "the call succeeds; it is repeated", oftenStuck: true, ways: []way{editPolicy, callOff, forceStep}},
+	acmrequest.CodePreparing:       {endsWhen: "the other pod has finished preparing its step", queued: true, followsFromDownPod: true},
+	acmrequest.CodeFactsBehind:     {endsWhen: "the ACM has collected facts from after the last step, which happens by itself", queued: true, followsFromDownPod: true, whomToAsk: platformRunsAssent},
+	acmrequest.CodeActionFailed:    {endsWhen: "the action's call succeeds; it is retried automatically", oftenStuck: true, ways: []way{editPolicy, callOff, forceStep}},
 	acmrequest.CodeEvictionRefused: {endsWhen: "the cluster's admission rule allows the eviction; it is tried again", oftenStuck: true, ways: []way{callOff, forceStep}},
 	acmrequest.CodePaused:          {endsWhen: "the set is resumed", needsPerson: true, ways: []way{resumeSet}, repairOnly: true},
 	acmrequest.CodeConflict:        {endsWhen: "all sets of the application name the same policy and ACM", needsPerson: true, ways: []way{alignPolicies}, repairOnly: true},
 	acmrequest.CodePodRefused:      {endsWhen: "the API server accepts the Pod", podDown: true, needsPerson: true, ways: []way{enlargeQuota, editSet, takeBack}, details: []way{describeQuota}, repairOnly: true},
 	acmrequest.CodeNodeGroup:       {endsWhen: "that many pods may be down at once, or the drain is called off", needsPerson: true, ways: []way{callOff, groupPodsOfNode}, whomToAsk: platformRunsNodes},
 	acmrequest.CodeNodeDenied:      {endsWhen: "the denied pod may leave too, or the drain is called off", needsPerson: true, ways: []way{callOff}, details: []way{whyNode}, whomToAsk: platformRunsNodes},
-	acmrequest.CodeNoPlace:         {endsWhen: "another node is open, or the pod has waited for ten minutes", ways: []way{callOff, forceStep}, details: []way{listNodes}, whomToAsk: platformRunsNodes},
+	acmrequest.CodeNoPlace:         {endsWhen: "another node is schedulable, or the pod has waited for ten minutes", ways: []way{callOff, forceStep}, details: []way{listNodes}, whomToAsk: platformRunsNodes},
 	acmrequest.CodeNodeTurn:        {endsWhen: "the nodes before this one are back, and no other application holds it", queued: true, followsFromDownPod: true, ways: []way{callOff}, details: []way{whyNode}, repairOnly: true, whomToAsk: platformRunsNodes},
 	acmrequest.CodeNodeOthers:      {endsWhen: "the other applications on the node are approved too", queued: true, followsFromDownPod: true, details: []way{whyNode}, whomToAsk: platformRunsNodes},
 	acmrequest.CodeOwnerBusy:       {endsWhen: "the owner's status says that its work is over", ways: []way{callOff, forceStep}},
-	acmrequest.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the owner tells it", needsPerson: true, ways: []way{writeSize, callOff, forceStep}, repairOnly: true},
+	acmrequest.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the pods' owner reports its size", needsPerson: true, ways: []way{writeSize, callOff, forceStep}, repairOnly: true},
 	acmrequest.CodeClaimDeleted:    {endsWhen: "the data is safe: " + waitreason.ClaimDeletedAdvice, needsPerson: true, ways: []way{giveUpPVC, callOff}, details: []way{describePVCs}, repairOnly: true},
 
 	acmrequest.CodeRebuildRefused: {
-		endsWhen: "what the message names is corrected, or the rebuild is called off", needsPerson: true, ways: []way{leaveWithoutRebuild, callOff},
+		endsWhen: "the problem in the message is corrected, or the rebuild is called off", needsPerson: true, ways: []way{leaveWithoutRebuild, callOff},
 		repairOnly: true, whomToAsk: platformRunsAssent,
 	},
 	acmrequest.CodeRebuildNotDeclared: {
@@ -147,7 +147,7 @@ var byCode = map[string]advice{
 
 	"acm.starting":       adviceRetried,
 	"session.superseded": adviceRetried,
-	"session.new":        {endsWhen: "the approvals of the operator's last leader have expired, by itself", whomToAsk: platformRunsAssent},
+	"session.new":        {endsWhen: "the approvals of the operator's last leader have expired, which happens by itself", whomToAsk: platformRunsAssent},
 	"facts.stale":        adviceNoFacts,
 	"facts.missing":      adviceNoFacts,
 	"bundle.missing":     {endsWhen: "the ACM has a policy of that name", needsPerson: true, ways: []way{editSet, forceStep}},
@@ -160,18 +160,18 @@ var byCode = map[string]advice{
 	"policy.timeout":     {endsWhen: "the policy answers within its time", ways: []way{editPolicy, callOff, forceStep}, details: []way{acmLog}},
 }
 
-const pvcGone = "the PVC is gone; its finalizers say who holds it"
+const pvcGone = "the PVC is gone; its finalizers show what blocks the deletion"
 
 // byCondition has the advice for the reasons of a set's conditions that no pod's step explains.
 var byCondition = map[string]advice{
 	"TemplateInvalid":     {endsWhen: "the template is corrected", needsPerson: true, ways: []way{editSet}},
 	"RevisionNotFound":    {endsWhen: "spec.revision names a Revision of the set, or is removed", needsPerson: true, ways: []way{cancelUndo}},
 	"ApplicationConflict": byCode[acmrequest.CodeConflict],
-	"GuardIncomplete":     {endsWhen: "what the message names is corrected", needsPerson: true, ways: []way{editSet}, details: []way{describeQuota}},
-	"ServiceTaken":        {endsWhen: "the Service fits, or the set accepts it", blocksNoStep: true, needsPerson: true, ways: []way{acceptService}, details: []way{listServices}},
+	"GuardIncomplete":     {endsWhen: "the problem in the message is corrected", needsPerson: true, ways: []way{editSet}, details: []way{describeQuota}},
+	"ServiceTaken":        {endsWhen: "the Service is headless and selects the pods, or spec.serviceName names it", blocksNoStep: true, needsPerson: true, ways: []way{acceptService}, details: []way{listServices}},
 	"ServiceInvalid":      {endsWhen: "the set's Service is corrected", blocksNoStep: true, needsPerson: true, ways: []way{editSet}},
 	"ObjectRefused":       {endsWhen: "the API server accepts the object", needsPerson: true, ways: []way{editSet}, details: []way{describeSet}},
-	"NameTaken":           {endsWhen: "the other object is gone, or fits the set", needsPerson: true, ways: []way{editSet}, details: []way{describeSet}},
+	"NameTaken":           {endsWhen: "the object with that name is deleted, or the set can adopt it", needsPerson: true, ways: []way{editSet}, details: []way{describeSet}},
 	"Refused":             {endsWhen: "the policy is corrected; its last good version decides", blocksNoStep: true, needsPerson: true, ways: []way{editPolicy}, details: []way{acmLog}},
 	"Growing":             {endsWhen: "the PVCs have grown", blocksNoStep: true, details: []way{describePVCs}},
 	"Waiting":             {endsWhen: pvcGone, oftenStuck: true, details: []way{describePVCs}},
@@ -179,7 +179,7 @@ var byCondition = map[string]advice{
 	"BudgetTaken":         {endsWhen: "the other PDB is gone", blocksNoStep: true, needsPerson: true, details: []way{listPDBs}},
 	"OverrideUnreadable":  {endsWhen: "the override is removed or corrected", blocksNoStep: true, needsPerson: true, ways: []way{endOverride}},
 	"MembersOutside":      {endsWhen: "all members are in one application", blocksNoStep: true, oftenStuck: true, details: []way{scanSets}},
-	reasonNotVisible:      {endsWhen: "the ACM sees the members; the cause says what to write", oftenStuck: true, ways: []way{admitACM, joinMesh, correctSecret, editPolicy, createPolicy}, details: []way{scanSets}},
+	reasonNotVisible:      {endsWhen: "the ACM sees the members; the message says what to configure", oftenStuck: true, ways: []way{admitACM, joinMesh, correctSecret, editPolicy, createPolicy}, details: []way{scanSets}},
 }
 
 // NeedsPerson reports whether only a person can end the wait: the system's code needs one, or the reason is final.

@@ -87,7 +87,7 @@ func failureOfContainer(s *corev1.ContainerStatus) (Failure, bool) {
 		return Failure{ClassApplication, "crash", fmt.Sprintf("ended with exit code %d (%s)", ended.ExitCode, cmp.Or(ended.Reason, "no reason given"))}, true
 	case waiting == nil || waiting.Reason == "PodInitializing": // an init container says more
 	case waiting.Reason == "ContainerCreating", waiting.Reason == "":
-		return Failure{ClassPlatform, "volume", "is not created yet: its node prepares volumes and network"}, true
+		return Failure{ClassPlatform, "volume", "is not created yet: its node is preparing volumes and network"}, true
 	default:
 		return Failure{ClassApplication, "start", fmt.Sprintf("cannot be started: %s", cmp.Or(waiting.Message, waiting.Reason))}, true
 	}

@@ -87,7 +87,7 @@ func (s situation) faultOfStatus() Cause {
 // than the StatefulPod's while a grant is open.
 func (s situation) underWayCause() Cause {
 	if s.step.State == v1alpha1.Holding {
-		return s.newCause(CodeNodeClosed, s.pod+" is stopped, and comes back when the node is open again", s.step.Since)
+		return s.newCause(CodeNodeClosed, s.pod+" is stopped, and comes back when the node is schedulable again", s.step.Since)
 	}
 	message, isAboutPod := strings.CutPrefix(s.op.Status.Message, s.pod+": ")
 	if !isAboutPod && s.step.Since != nil {

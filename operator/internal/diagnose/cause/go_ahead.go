@@ -137,7 +137,7 @@ func raiseCap(s situation) Way {
 	if s.Set.Spec.ApplicationMaxUnavailable != nil {
 		w = w.followedBy(s.setLimit(does, "applicationMaxUnavailable", pods))
 	}
-	return w.withRisk("that holds for all later steps, until you set it back")
+	return w.withRisk("the higher cap applies to all later steps, until you set it back")
 }
 
 // setLimit returns the command that sets a number in the set's spec, or its annotation on a guarded workload.
@@ -191,7 +191,7 @@ func useDefaultPolicy(s situation) Way {
 
 // switchToObserve returns the command that puts the rules into mode Observe. Unlike the end of the guard, it leaves the platform's floor in force.
 func switchToObserve(s situation) Way {
-	const does = "let the Policy only observe"
+	const does = "switch the Policy to mode Observe"
 	if s.isGuarded() && s.deletesPVCs() { // the switch is refused until the stand-in shows Retain
 		return endGuard(s)
 	}
@@ -217,7 +217,7 @@ func switchToObserve(s situation) Way {
 
 // endGuard returns the command that leaves a workload to Kubernetes. It needs no ACM. There is none for a LiStatefulSet, which has no other controller.
 func endGuard(s situation) Way {
-	const does = "end the guard, so that Kubernetes goes on alone"
+	const does = "stop guarding the workload, so that Kubernetes continues without approvals"
 	if !s.isGuarded() {
 		return Way{}
 	}

@@ -121,7 +121,7 @@ func (s situation) reopenNode(does string) Way {
 	}
 	w := s.editNode(does, commands...)
 	if slices.ContainsFunc(keys, func(key string) bool { return key != v1alpha1.AnnotationMaintenance }) {
-		w.Risk = "whoever set the taint may still need it"
+		w.Risk = "the tool or user that set the taint may still need it"
 	}
 	return w
 }

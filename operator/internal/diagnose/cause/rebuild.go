@@ -68,7 +68,7 @@ func rebuildOffDeadNode(s situation) Way {
 	if s.down == nil || len(statefulpod.LocalClaims(s.down)) == 0 {
 		return Way{}
 	}
-	return offerRebuild(s, "if the node will not return, ").withRisk("it goes on only once the node is deleted or declared lost")
+	return offerRebuild(s, "if the node will not return, ").withRisk("the rebuild continues only once the node is deleted or declared lost")
 }
 
 // consentToRebuild lets the operator rebuild each member whose local disk goes for good with its node.
@@ -120,12 +120,12 @@ func forceRelease(s situation) Way {
 		return Way{}
 	}
 	does := "if you know that " + s.pod + " has caught up, release its old volumes"
-	return s.overrideWay(does, "--force="+s.op.Name).withRisk("the way back is gone then")
+	return s.overrideWay(does, "--force="+s.op.Name).withRisk("the rebuild cannot be canceled afterwards")
 }
 
 // declareRejoining writes into the team's Policy that its chart lets an empty member rejoin, or creates one.
 func declareRejoining(s situation) Way {
-	const does, checks = "if you have tried that an empty member rejoins, say so", `{"guard":{"rejoins_empty":"always"}}`
+	const does, checks = "if you have tested that an empty member rejoins, declare that in the Policy", `{"guard":{"rejoins_empty":"always"}}`
 	const risk = "a member that does not rejoin stays down until you cancel its rebuild"
 	policy := s.decidingPolicy()
 	switch {

@@ -90,7 +90,7 @@ func NotGuarded(shell Shell, w *appsv1.StatefulSet, why string) Cause {
 	set.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(w, guard.StatefulSetKind)}
 	c := situation{Input: &Input{Set: set, Shell: shell}}.newCause("NotGuarded", why, nil)
 	c.advice = advice{
-		endsWhen:    "the operator can guard it; until then Kubernetes deletes its pods without asking",
+		endsWhen:    "the operator can guard it; until then Kubernetes deletes its pods without an approval",
 		needsPerson: true, ways: []way{namePolicy, editSet}, details: []way{operatorPods},
 	}
 	return c

@@ -136,7 +136,7 @@ func enlargeQuota(s situation) Way {
 
 // writeSize offers to set the Policy's spec.size. It proposes no number, because some of the pods may be missing.
 func writeSize(s situation) Way {
-	w := s.editWorkload("say how many pods each application of the Policy has (set SIZE first)", "patch", s.workloadRef(), "--type=merge")
+	w := s.editWorkload("set the number of pods in each application of the Policy (set SIZE first)", "patch", s.workloadRef(), "--type=merge")
 	w.Command += ` -p '{"spec":{"size":'"${SIZE:?}"'}}'`
 	return w
 }

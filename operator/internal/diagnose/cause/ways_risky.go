@@ -41,7 +41,7 @@ func skipChecks(s situation) Way {
 			args = append(args, "--check="+r.Code)
 		}
 	}
-	return s.overrideWay("skip the rule for "+s.pod, args...).withRisk(cmp.Or(risk, "the pod goes although the rule objects, which may cost data"))
+	return s.overrideWay("skip the rule for "+s.pod, args...).withRisk(cmp.Or(risk, "the pod is stopped although the rule objects, which may cost data"))
 }
 
 func skipLag(s situation) Way {
@@ -57,7 +57,7 @@ func forceStep(s situation) Way {
 	if s.isRebuild() { // no override deletes a PVC
 		return forceRelease(s)
 	}
-	return s.overrideWay("go on without the policy for "+s.pod, "--force="+s.op.Name).withRisk("nothing checks quorum or copies, so the application may stop or lose data")
+	return s.overrideWay("continue without policy approval for "+s.pod, "--force="+s.op.Name).withRisk("nothing checks quorum or copies, so the application may stop or lose data")
 }
 
 func allowMoreSwaps(s situation) Way {
@@ -66,7 +66,7 @@ func allowMoreSwaps(s situation) Way {
 		open = ptr.Deref(s.Set.Spec.Swap.MaxOpen, 1)
 	}
 	patch := fmt.Sprintf(`{"swap":{"maxOpen":%d}}`, open+1)
-	return s.patchSpec("if you cannot wait, let one more pod move at a time", patch).withRisk("the copies load the application more")
+	return s.patchSpec("if you cannot wait, let one more pod move at a time", patch).withRisk("copying more data at once puts more load on the application")
 }
 
 // giveUpPVC stops a pod whose PVC is deleted already.
@@ -91,10 +91,10 @@ func loosenPDB(s situation) Way {
 	const pdbs = "poddisruptionbudgets.policy"
 	name := s.stepReason.Subject
 	if s.stepReason.Kind == v1alpha1.KindSecondPDB {
-		return newWay("delete one of the PDBs", s.kubectlCommand("delete", "pdb", name), s.rightTo("delete", pdbs, name)).withRisk("other pods that it selects lose it too")
+		return newWay("delete one of the PDBs", s.kubectlCommand("delete", "pdb", name), s.rightTo("delete", pdbs, name)).withRisk("other pods that it selects lose its protection too")
 	}
 	command := s.kubectlCommand("patch", "pdb", name, "--type=merge", "-p", `{"spec":{"minAvailable":null,"maxUnavailable":1}}`)
-	return newWay("let the PDB allow one disruption; the policy still decides", command, s.rightTo("patch", pdbs, name)).withRisk("the PDB's author may have meant none")
+	return newWay("let the PDB allow one disruption; the policy still decides", command, s.rightTo("patch", pdbs, name)).withRisk("the PDB may be meant to allow no disruption")
 }
 
 // outOfService offers Kubernetes' "Non-graceful node shutdown": the taint force-deletes the node's pods and detaches their volumes.
@@ -111,7 +111,7 @@ const noFinalizers = `{"metadata":{"finalizers":null}}`
 
 func dropFinalizers(s situation) Way {
 	command := s.kubectlCommand("patch", "pod", s.pod, "--type=merge", "-p", noFinalizers)
-	return newWay("remove the finalizer", command, s.rightTo("patch", "pods", s.pod)).withRisk("the clean-up that it stands for is skipped")
+	return newWay("remove the finalizer", command, s.rightTo("patch", "pods", s.pod)).withRisk("the clean-up that the finalizer waits for is skipped")
 }
 
 // acceptOutage offers to accept the outage of a set that can never spare a pod. It offers nothing against a final rule that the team wrote itself.
@@ -132,7 +132,7 @@ func acceptOutage(s situation) Way {
 // acceptDataLoss writes the team's consent into its Policy, or creates one.
 func acceptDataLoss(s situation) Way {
 	const does, checks = "accept the loss of the data", `{"guard":{"accept_data_loss":true}}`
-	const risk = "this and all later steps may lose what is on no PVC"
+	const risk = "this and all later steps may lose data that is not on a PVC"
 	policy := s.decidingPolicy()
 	switch {
 	case !s.hasOwnPolicy():

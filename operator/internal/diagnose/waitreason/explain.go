@@ -18,7 +18,7 @@ import (
 )
 
 // ClaimDeletedAdvice says what to do about a deleted PVC that exists only as long as its Pod runs.
-const ClaimDeletedAdvice = "save it, then scale the pod in and out again, or retire its node"
+const ClaimDeletedAdvice = "back up the data, then scale the pod in and out again, or retire its node"
 
 // stageInProgress says what an approved stage does to a pod.
 var stageInProgress = map[v1alpha1.Stage]string{
@@ -35,7 +35,7 @@ func ForOperation(op *v1alpha1.Operation, s *v1alpha1.InstanceStatus, unavailabl
 	since := s.Since.UTC().Format("15:04:05 MST")
 	switch s.State {
 	case v1alpha1.Granted:
-		return fmt.Sprintf("%s: %s is approved by decision %s, to be acted on since %s", s.Pod, s.Stage, s.DecisionID, since)
+		return fmt.Sprintf("%s: %s is approved by decision %s, and has waited to start since %s", s.Pod, s.Stage, s.DecisionID, since)
 	case v1alpha1.Acting:
 		return fmt.Sprintf("%s: %s since %s", s.Pod, stageInProgress[s.Stage], since)
 	case v1alpha1.Holding:
@@ -74,17 +74,17 @@ func ForNode(op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
 	case s.State == v1alpha1.Verifying:
 		return joinParts(acmrequest.CodeMaintenanceUnderway, pod, fmt.Sprintf("Operation %s waits until a new Pod is available", op.Name))
 	case s.State.InFlight():
-		return joinParts(acmrequest.CodeMaintenanceUnderway, pod, fmt.Sprintf("%s of Operation %s is approved and goes on", s.Stage, op.Name))
+		return joinParts(acmrequest.CodeMaintenanceUnderway, pod, fmt.Sprintf("%s of Operation %s is approved and in progress", s.Stage, op.Name))
 	}
 	return joinParts(r.Code, pod, r.Message)
 }
 
 // ForEviction returns the message with which an eviction is refused. op and s are nil while the pod has no Operation.
 func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
-	head := fmt.Sprintf("pod %s leaves its node when its policy approves; keep asking. ", pod.Name)
+	head := fmt.Sprintf("eviction of pod %s is waiting for policy approval and can be retried. ", pod.Name)
 	command := "kubectl get op -n " + pod.Namespace
 	if op == nil {
-		return head + "The operator is told and creates an Operation for it: " + command
+		return head + "The operator is creating an Operation for it. Details: " + command
 	}
 	state := string(s.State)
 	if r := shownReason(s); len(s.Reasons) > 0 {
@@ -93,10 +93,10 @@ func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.
 	if s.Since != nil {
 		state += ", since " + s.Since.UTC().Format(time.RFC3339)
 	}
-	return fmt.Sprintf("%s%s: %s %s", head, state, command, op.Name)
+	return fmt.Sprintf("%s%s. Details: %s %s", head, state, command, op.Name)
 }
 
-var notAsked = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "nobody was asked yet"}
+var notAsked = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "the ACM has not been asked yet"}
 
 // shownReason returns the one reason that is shown for an instance.
 func shownReason(s *v1alpha1.InstanceStatus) v1alpha1.Reason {

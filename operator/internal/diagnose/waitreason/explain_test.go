@@ -25,7 +25,7 @@ func TestEveryPlaceShowsTheSameReason(t *testing.T) {
 		},
 		"no reason": {
 			nil,
-			"db-1: nobody was asked yet", "db-1: acm.not_asked: nobody was asked yet", "acm.not_asked: shop/db-1: nobody was asked yet", "Waiting",
+			"db-1: the ACM has not been asked yet", "db-1: acm.not_asked: the ACM has not been asked yet", "acm.not_asked: shop/db-1: the ACM has not been asked yet", "Waiting",
 		},
 	} {
 		since := metav1.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)

@@ -81,7 +81,7 @@ func Parse(text string) ([]Range, error) {
 		a, errA := strconv.ParseUint(first, 10, 31)
 		b, errB := strconv.ParseUint(last, 10, 31)
 		if errA != nil || errB != nil || a > b {
-			return nil, fmt.Errorf("reading indices %q: %q is no index and no range", text, part)
+			return nil, fmt.Errorf("reading indices %q: %q is neither an index nor a range", text, part)
 		}
 		ranges = append(ranges, Range{int32(a), int32(b)})
 	}

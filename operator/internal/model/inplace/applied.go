@@ -65,7 +65,7 @@ func (f *Former) pendingImageChange(pod *corev1.Pod, changed, now time.Time) (wh
 // pendingAfterRevert is pendingImageChange for a container that still runs the image that is wanted again. It needs no restart, but
 // its node may be stopping it for an intermediate image.
 func (f *Former) pendingAfterRevert(pod *corev1.Pod, changed, now time.Time) (why string, in time.Duration) {
-	why = fmt.Sprintf("its node may still restart container %s for an image that was taken back", f.Name)
+	why = fmt.Sprintf("its node may still restart container %s for an image change that was reverted", f.Name)
 	if nodeLagsGeneration(pod) {
 		return why, 0
 	}

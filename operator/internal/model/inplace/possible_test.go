@@ -51,7 +51,7 @@ func TestOnlyImagesCPUMemoryLabelsAndAnnotationsChangeInPlace(t *testing.T) {
 		"a limit is dropped": {
 			`{"spec":{"containers":[{"name":"main","resources":{"limits":{"memory":"1Gi"},"requests":{"memory":"1Mi"}}}]}}`,
 			`{"spec":{"containers":[{"name":"main","resources":{"requests":{"memory":"1Mi"}}}]}}`,
-			"spec.containers[main].resources.limits.memory cannot be taken away from a running pod"},
+			"spec.containers[main].resources.limits.memory cannot be removed from a running pod"},
 		"a request that a limit stood for": {
 			`{"spec":{"containers":[{"name":"main","resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"1"}}}]}}`,
 			`{"spec":{"containers":[{"name":"main","resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"1","memory":"1Gi"}}}]}}`, ""},

@@ -110,7 +110,7 @@ func Begun(pod *corev1.Pod, decision string) bool {
 func (r *Record) writeTo(pod *corev1.Pod) error {
 	text, err := json.Marshal(r)
 	if err != nil {
-		return fmt.Errorf("writing what the containers of pod %s were: %w", pod.Name, err)
+		return fmt.Errorf("recording the previous containers of pod %s: %w", pod.Name, err)
 	}
 	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, v1alpha1.AnnotationInPlace, string(text))
 	return nil

@@ -64,7 +64,7 @@ func removedResource(from, to *corev1.Container) string {
 		default:
 			continue
 		}
-		return fmt.Sprintf("[%s].resources.%s.%s cannot be taken away from a running pod", from.Name, kind, r)
+		return fmt.Sprintf("[%s].resources.%s.%s cannot be removed from a running pod", from.Name, kind, r)
 	}
 	return ""
 }

@@ -66,7 +66,7 @@ func Next(c Change) (Step, error) {
 	if c.Admitted != nil {
 		admitted = &c.Admitted.Spec
 	} else if name := containerWithRewrittenImage(c.Pod, &from.Spec, &to.Spec); name != "" {
-		return Step{Kind: Refuse, Why: fmt.Sprintf("admission has changed the image of container %s, and cannot be asked about the new one", name)}, nil
+		return Step{Kind: Refuse, Why: fmt.Sprintf("admission has changed the image of container %s, and a dry run with the new image is not possible", name)}, nil
 	}
 	next := c.Pod.DeepCopy()
 	resized := applyResize(next, &from.Spec, &to.Spec, admitted)

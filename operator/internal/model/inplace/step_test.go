@@ -183,7 +183,7 @@ func TestAChangedPodIsWhatAdmissionWouldMakeOfANewOne(t *testing.T) {
 func TestWhereAdmissionCannotBeAskedNoImageGoesPastIt(t *testing.T) {
 	s := next(t, admittedAs(t, small), newImage)
 	require.Equal(t, Refuse, s.Kind)
-	require.Equal(t, "admission has changed the image of container main, and cannot be asked about the new one", s.Why)
+	require.Equal(t, "admission has changed the image of container main, and a dry run with the new image is not possible", s.Why)
 }
 
 // drawnTemplate is a template of two containers.

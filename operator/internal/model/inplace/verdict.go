@@ -14,7 +14,7 @@ const (
 	verdictTimeout = time.Minute
 	// resizeTimeout is how long a resize may be in progress, on top of the grace period of a container that has to restart for it.
 	resizeTimeout     = 5 * time.Minute
-	nodeSilentMessage = "its node has not said whether it can resize the containers"
+	nodeSilentMessage = "its node has not reported whether it can resize the containers"
 )
 
 // resizeVerdict returns Wait or Refuse for a requested resize, or the zero Step if there is nothing to wait for. The kubelet reports

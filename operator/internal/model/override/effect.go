@@ -28,7 +28,7 @@ func Missing(o *v1alpha1.Override, operations []v1alpha1.Operation) error {
 		return annotationError("force: the set has no Operation %q, and none is open", o.Force)
 	}
 	slices.Sort(open)
-	return annotationError("force: the set has no Operation %q; open are %s", o.Force, strings.Join(open, ", "))
+	return annotationError("force: the set has no Operation %q; the open Operations are %s", o.Force, strings.Join(open, ", "))
 }
 
 // Idle names the override's checks that no pod waits for, and what the pods do wait for. That reveals misspelled names.

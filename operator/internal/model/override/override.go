@@ -48,8 +48,8 @@ func Read(annotations map[string]string) (*v1alpha1.Override, error) {
 	}
 	o.By = annotations[v1alpha1.AnnotationBreakGlassBy]
 	if o.By == "" {
-		return nil, fmt.Errorf("metadata.annotations[%s]: missing, so nobody answers for the override; "+
-			"it is stamped by the operator's webhook, or write your own user name", v1alpha1.AnnotationBreakGlassBy)
+		return nil, fmt.Errorf("metadata.annotations[%s]: missing, so the override has no author; "+
+			"the operator's webhook sets it; if the webhook is down, write your own user name", v1alpha1.AnnotationBreakGlassBy)
 	}
 	return o, nil
 }
@@ -70,9 +70,9 @@ func Parse(text string) (*v1alpha1.Override, error) {
 	hasForce := b.Force != ""
 	switch {
 	case err != nil:
-		return nil, annotationError("until: %q is no time; write one such as 2026-01-31T22:00:00Z", b.Until)
+		return nil, annotationError("until: %q is not an RFC 3339 time; write one such as 2026-01-31T22:00:00Z", b.Until)
 	case strings.TrimSpace(b.Reason) == "":
-		return nil, annotationError("reason: say why, for those who read the log")
+		return nil, annotationError("reason: is required; write why the override is needed, for the log")
 	case hasChecks == hasForce:
 		return nil, annotationError("want either checks (names or reason codes to skip) or force (the name of one Operation)")
 	}
@@ -81,12 +81,12 @@ func Parse(text string) (*v1alpha1.Override, error) {
 			return nil, annotationError("checks: %q is neither a check such as quorum nor a reason code such as quorum.majority", c)
 		}
 		if slices.Contains(unskippablePrefixes, checkOfCode(c)) {
-			return nil, annotationError("checks: %q cannot be skipped, since it is not a policy's opinion; force the Operation instead", c)
+			return nil, annotationError("checks: %q cannot be skipped, since it comes from the operator or the ACM and not from a policy; force the Operation instead", c)
 		}
 	}
 	for _, i := range b.Indices {
 		if i < 0 {
-			return nil, annotationError("indices: %d is no index", i)
+			return nil, annotationError("indices: %d is negative; write the indices of pods", i)
 		}
 	}
 	slices.Sort(b.Indices)
@@ -105,7 +105,7 @@ func TooLong(o *v1alpha1.Override, now time.Time) error {
 	if o == nil || !o.Until.After(now.Add(Longest)) {
 		return nil
 	}
-	return annotationError("until: %s is more than %.0f hours ahead; write a nearer time, and change the bundle for what is needed longer",
+	return annotationError("until: %s is more than %.0f hours ahead; write a nearer time, or change the bundle if the exception is needed for longer",
 		o.Until.UTC().Format(time.RFC3339), Longest.Hours())
 }
 

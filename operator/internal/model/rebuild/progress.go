@@ -41,7 +41,7 @@ type Progress struct {
 // ProgressOf returns how far the rebuild with that id has come. The StatefulPod and the step of the rebuild's Operation may be nil.
 func ProgressOf(id string, set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, step *v1alpha1.InstanceStatus) Progress {
 	if s == nil {
-		return Progress{State: Failed, Message: "it is no guarded pod anymore; old PVs that are left have the reclaim policy Retain"}
+		return Progress{State: Failed, Message: "the pod is no longer guarded; old PVs that are left have the reclaim policy Retain"}
 	}
 	if s.Spec.Rebuild == nil || s.Spec.Rebuild.ID != id {
 		if request := RequestFor(set, s.Name); request.ID == id && request.IsNew(s) {

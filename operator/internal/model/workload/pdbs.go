@@ -37,6 +37,6 @@ func HeldBy(pdbs []*policyv1.PodDisruptionBudget) v1alpha1.Reason {
 	}
 	return v1alpha1.Reason{
 		Code: acmrequest.CodeCapFull, Kind: v1alpha1.KindPDB, Subject: name,
-		Message: fmt.Sprintf("PodDisruptionBudget %s allows no disruption; asked once it does", name),
+		Message: fmt.Sprintf("PodDisruptionBudget %s allows no disruption; the policy is evaluated once it does", name),
 	}
 }

@@ -109,7 +109,7 @@ func TestWhatDoesNotFitIsNotTakenOverAndSaysWhatToDo(t *testing.T) {
 		"one that is going":     {func(w *world) { w.Found.StatefulPods[1].DeletionTimestamp = &metav1.Time{Time: noon} }, ""},
 		"a set of another name": {func(w *world) { w.Found.StatefulPods[1].Spec.Set = "web" }, ""},
 		"another application": {func(w *world) { w.Found.StatefulPods[1].Spec.Application = "shop" },
-			"it is of application shop; delete it: kubectl delete statefulpod db-1"},
+			"it belongs to application shop; delete it: kubectl delete statefulpod db-1"},
 		"an index that has a pod": {func(w *world) {
 			p := statefulPod("db", 1, revisionOf("a"))
 			p.Name, p.Spec.Incarnation = "db-1-i1", 1
@@ -173,13 +173,13 @@ func TestATakenNameIsToldInTheState(t *testing.T) {
 	w := set("db", 1, "a")
 	w.Taken = `creating pod index db-0: podindices.assent.dev "db-0" already exists`
 	s := Make(w.Input).Status
-	require.Equal(t, v1alpha1.Summary{State: stateWaiting, WaitingFor: w.Taken + "; it is not this set's: delete it", Since: s.Summary.Since}, s.Summary)
+	require.Equal(t, v1alpha1.Summary{State: stateWaiting, WaitingFor: w.Taken + "; it does not belong to this set: delete it", Since: s.Summary.Since}, s.Summary)
 	requireCondition(t, s, v1alpha1.ConditionStalled, metav1.ConditionTrue, "delete it")
 
 	w.Found.Indexes = []v1alpha1.PodIndex{{ObjectMeta: metav1.ObjectMeta{Name: "db-0", OwnerReferences: []metav1.OwnerReference{{UID: "earlier"}}}}}
 	s = Make(w.Input).Status
 	require.Equal(t, stateWaiting, s.Summary.State)
-	require.Equal(t, "an earlier set db has left PodIndex db-0; this goes on once Kubernetes has removed that", s.Summary.WaitingFor)
+	require.Equal(t, "an earlier set db has left PodIndex db-0; the set continues once Kubernetes has deleted those objects", s.Summary.WaitingFor)
 	requireCondition(t, s, v1alpha1.ConditionStalled, metav1.ConditionFalse, "")
 }
 

@@ -107,7 +107,7 @@ func TestEachCanaryRunsItsOwnRevisionAndTheStatusSaysHowFarItIs(t *testing.T) {
 	require.Equal(t, w.Now, w.Set.Status.CanariesDoneAt.Time)
 	require.Equal(t, int32(5), w.Set.Status.UpdatedReplicas, "each at what is wanted of it")
 	requireCondition(t, w.Set.Status, v1alpha1.ConditionReady, metav1.ConditionTrue, "")
-	require.Equal(t, "canary new runs on 4: make its template spec.template, or remove it; canary old runs on 0: make its template spec.template, or remove it",
+	require.Equal(t, "canary new runs on 4: copy its template to spec.template, or remove the canary; canary old runs on 0: copy its template to spec.template, or remove the canary",
 		w.Set.Status.Summary.WaitingFor)
 
 	w.Now = w.Now.Add(time.Hour)
@@ -165,7 +165,7 @@ func TestACanaryThatCannotBeUsedLeavesItsMembersAsTheyAre(t *testing.T) {
 	s := w.settle().Set.Status
 	require.Equal(t, stateInvalid, s.Summary.State)
 	requireCondition(t, s, v1alpha1.ConditionTemplateValid, metav1.ConditionFalse, `spec.canaries[new].template: unknown field "spec.containerz"`)
-	requireCondition(t, s, v1alpha1.ConditionStalled, metav1.ConditionTrue, "its pods stay on what they have")
+	requireCondition(t, s, v1alpha1.ConditionStalled, metav1.ConditionTrue, "the canary's pods keep their current Revision")
 	requireCondition(t, s, v1alpha1.ConditionReady, metav1.ConditionFalse, "")
 	require.Empty(t, s.Canaries[0].Revision)
 	require.Nil(t, s.CanariesDoneAt)

@@ -133,7 +133,7 @@ func newCondition(kind string, isTrue bool, reason, message string) metav1.Condi
 func (v *view) readyCondition() metav1.Condition {
 	counts := fmt.Sprintf("%d of %d available", v.available, v.wanted)
 	if v.exist > v.wanted {
-		counts = fmt.Sprintf("%d of %d wanted pods available, %d others still to go", v.available, v.wanted, v.exist-v.wanted)
+		counts = fmt.Sprintf("%d of %d wanted pods available, %d more still to be removed", v.available, v.wanted, v.exist-v.wanted)
 	}
 	if r := v.facts.revisions.baseline.update; r != "" {
 		counts += fmt.Sprintf(", %d at %s", v.updated, r)
@@ -235,7 +235,7 @@ func (v *view) templateValidCondition() metav1.Condition {
 	}
 	what := "the template is Revision "
 	if v.in.Set.Spec.Revision != "" {
-		what = "spec.revision takes the template's place: Revision "
+		what = "spec.revision overrides spec.template: Revision "
 	}
 	return newCondition(v1alpha1.ConditionTemplateValid, true, reasonTemplateAccepted, what+v.facts.revisions.baseline.update)
 }

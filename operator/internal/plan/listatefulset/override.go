@@ -57,7 +57,7 @@ func (o overrideStatus) toCondition(old *metav1.Condition) *metav1.Condition {
 		}
 	case o.given != nil:
 		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideExpired, fmt.Sprintf(
-			"the override of %s ran out at %s; remove the annotation %s", o.given.By, formatTime(o.given.Until), v1alpha1.AnnotationBreakGlass))
+			"the override of %s expired at %s; remove the annotation %s", o.given.By, formatTime(o.given.Until), v1alpha1.AnnotationBreakGlass))
 	case old != nil:
 		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideRemoved, "there is no override")
 	default:

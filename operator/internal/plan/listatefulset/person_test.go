@@ -54,7 +54,7 @@ var people = map[string]struct {
 	reasonPVCsWaiting: {func(w *world) {
 		w.Set.Spec.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
 		w.tells(v1alpha1.ConditionClaimsReady, "Waiting", "PVC data-db-1 is being deleted; its data is lost when the Pod stops")
-	}, stateWaiting, "db-1: PVC data-db-1 is being deleted; its data is lost when the Pod stops; save it, then scale the pod in and out again"},
+	}, stateWaiting, "db-1: PVC data-db-1 is being deleted; its data is lost when the Pod stops; back up the data, then scale the pod in and out again"},
 	reasonSecondPDB: {func(w *world) {
 		all := policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: "all"}}
 		all.Spec.Selector = &metav1.LabelSelector{}

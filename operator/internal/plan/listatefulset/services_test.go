@@ -122,7 +122,7 @@ func TestEvictionGuarded(t *testing.T) {
 	for unanswered, want := range map[v1alpha1.UnansweredMode]string{
 		"":                        "so config/guards refuses such evictions",
 		v1alpha1.UnansweredRefuse: "so config/guards refuses such evictions",
-		v1alpha1.UnansweredPDB:    "one eviction at a time while the eviction webhook is away and spec.eviction.unanswered is PDB$",
+		v1alpha1.UnansweredPDB:    "one eviction at a time while the eviction webhook is down and spec.eviction.unanswered is PDB$",
 	} {
 		t.Run("unanswered="+string(unanswered), func(t *testing.T) {
 			w := set("db", 3, "a").edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Eviction = &v1alpha1.Eviction{Unanswered: unanswered} }).settle()

@@ -28,7 +28,7 @@ func namedRevision(in Input, name string) revisions {
 func deferToWorkloadPDB(mine *policyv1.PodDisruptionBudget, others []string) pdbChanges {
 	out := pdbChanges{guard: newCondition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "there is no pod to evict")}
 	if len(others) > 0 {
-		out.guard.Message = "PodDisruptionBudget " + strings.Join(others, ", ") + " must agree with the policy"
+		out.guard.Message = "PodDisruptionBudget " + strings.Join(others, ", ") + " applies too: an eviction needs both that PDB and the policy to allow it"
 	}
 	if mine != nil && mine.DeletionTimestamp.IsZero() {
 		out.remove = append(out.remove, *mine)

@@ -57,12 +57,12 @@ func TestTheSummarySaysWhoWaitsForWhat(t *testing.T) {
 		"maintained": {[]change{op(v1alpha1.Disrupt, v1alpha1.Holding, "", "node n1 is out")}, stateDisrupted, "db-1: node n1 is out"},
 		"moving":     {[]change{op(v1alpha1.SwapPods, v1alpha1.Acting, "", "stopping")}, stateSwapping, "db-1: stopping"},
 		"paused": {[]change{op(v1alpha1.Deployment, v1alpha1.Waiting, "set.paused", "x"), func(w *world) { w.Set.Spec.Paused = v1alpha1.PausedRollout }},
-			statePaused, "spec.paused: Rollout; remove it to go on"},
+			statePaused, "spec.paused: Rollout; remove it to resume"},
 		"paused, but scaling": {[]change{op(v1alpha1.ScaleOut, v1alpha1.Waiting, "cap.full", "x"), func(w *world) { w.Set.Spec.Paused = v1alpha1.PausedRollout }},
 			stateWaiting, "db-1: cap.full: x"},
-		"not asked": {[]change{op(v1alpha1.ScaleOut, v1alpha1.Waiting, "acm.not_asked", "nobody was asked yet"), func(w *world) {
+		"not asked": {[]change{op(v1alpha1.ScaleOut, v1alpha1.Waiting, "acm.not_asked", "the ACM has not been asked yet"), func(w *world) {
 			w.Operations[0].Status = v1alpha1.OperationStatus{}
-		}}, stateScalingOut, "db-0-x-1: acm.not_asked: nobody was asked yet"},
+		}}, stateScalingOut, "db-0-x-1: acm.not_asked: the ACM has not been asked yet"},
 		"a pod died": {[]change{func(w *world) {
 			w.StatefulPods[2].Status.Available, w.StatefulPods[2].Status.Message = false, "Pod is starting"
 		}},

@@ -48,5 +48,5 @@ func TestPodsThatAreStillToGoAreToldOf(t *testing.T) {
 	w := set("db", 3, "a").settle().replicas(0)
 	w.store(Make(w.Input))
 	w.Operations = append(w.Operations, operation("db-0-in-2", v1alpha1.ScaleIn, "db-2", v1alpha1.Denied, "quorum.scale_in", "no"))
-	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionReady, metav1.ConditionFalse, "0 of 0 wanted pods available, 3 others still to go")
+	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionReady, metav1.ConditionFalse, "0 of 0 wanted pods available, 3 more still to be removed")
 }

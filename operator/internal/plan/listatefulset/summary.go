@@ -133,7 +133,7 @@ func (v *view) idleHeadline() v1alpha1.Summary {
 	case workload.FactsOf(v.in.Set).Observed:
 		return v1alpha1.Summary{State: stateObserving}
 	case v.isPaused():
-		return v1alpha1.Summary{State: statePaused, WaitingFor: v.in.Set.PausedBy() + ": " + string(v.in.Set.Spec.Paused) + "; remove it to go on"}
+		return v1alpha1.Summary{State: statePaused, WaitingFor: v.in.Set.PausedBy() + ": " + string(v.in.Set.Spec.Paused) + "; remove it to resume"}
 	case waiting != nil && (waiting.Status.Reason == "" || waiting.Status.Reason == acmrequest.CodeNotAsked):
 		return v1alpha1.Summary{State: workingStates[waiting.Spec.Type], WaitingFor: waitreason.OperationForSet(waiting)}
 	case waiting != nil:
@@ -160,9 +160,9 @@ func (v *view) idleHeadline() v1alpha1.Summary {
 // nameTakenMessage returns which object has a name that the set needs, and how that is resolved.
 func (v *view) nameTakenMessage() string {
 	if left := describeLeftovers(v.in.Found); left != "" {
-		return fmt.Sprintf("an earlier set %s has left %s; this goes on once Kubernetes has removed that", v.in.Set.Name, left)
+		return fmt.Sprintf("an earlier set %s has left %s; the set continues once Kubernetes has deleted those objects", v.in.Set.Name, left)
 	}
-	return v.in.Taken + "; it is not this set's: delete it"
+	return v.in.Taken + "; it does not belong to this set: delete it"
 }
 
 // reminderMessage lists the states that only a user can end: an override, an undo by spec.revision, and canaries.
@@ -176,7 +176,7 @@ func (v *view) reminderMessage() string {
 	}
 	for _, c := range v.canaries {
 		if c.Wanted > 0 {
-			lines = append(lines, fmt.Sprintf("canary %s runs on %s: make its template spec.template, or remove it", c.Name, c.Indices))
+			lines = append(lines, fmt.Sprintf("canary %s runs on %s: copy its template to spec.template, or remove the canary", c.Name, c.Indices))
 		}
 	}
 	return joinFew(lines)
@@ -254,7 +254,7 @@ func (v *view) describeUnavailablePods() string {
 		case !countsAsAvailable(p):
 			lines = append(lines, p.Name+": "+cmp.Or(p.Status.Message, "not available"))
 		case p.Status.Ended != nil && p.Status.Ended.Times > 1:
-			lines = append(lines, fmt.Sprintf("%s: serves again, after %d Pods in a row that have ended: %s", p.Name, p.Status.Ended.Times, p.Status.Ended.Reason))
+			lines = append(lines, fmt.Sprintf("%s: is available again, after %d Pods in a row have ended: %s", p.Name, p.Status.Ended.Times, p.Status.Ended.Reason))
 		}
 	}
 	return joinFew(lines)

@@ -67,7 +67,7 @@ func validateTemplate(path string, t *corev1.PodTemplateSpec) error {
 		for _, k := range slices.Sorted(maps.Keys(m.values)) {
 			isSetting := m.field == "annotations" && v1alpha1.IsSetting(k)
 			if strings.HasPrefix(k, reservedPrefix) && !isSetting {
-				return fmt.Errorf("%s.metadata.%s[%s]: names under %s are the operator's own; choose another", path, m.field, k, reservedPrefix)
+				return fmt.Errorf("%s.metadata.%s[%s]: names under %s are reserved for the operator; choose another", path, m.field, k, reservedPrefix)
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func Canonical(raw []byte) ([]byte, error) {
 	}
 	object, ok := value.(map[string]any)
 	if !ok {
-		return nil, errors.New("an object is needed")
+		return nil, errors.New("must be a JSON object")
 	}
 	dropNulls(object)
 	var b bytes.Buffer

@@ -50,6 +50,6 @@ func TestATemplateMayHaveEveryAnnotationThatACollectorReadsAndNoOtherOfOurs(t *t
 		require.Error(t, with("labels", key))
 	}
 	for _, key := range []string{v1alpha1.AnnotationNeeds, v1alpha1.AnnotationMaintenanceID, "assent.dev/galera-bootstrap"} {
-		require.ErrorContains(t, with("annotations", key), "the operator's own")
+		require.ErrorContains(t, with("annotations", key), "reserved for the operator")
 	}
 }

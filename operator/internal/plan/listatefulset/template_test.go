@@ -13,7 +13,7 @@ import (
 func TestATemplateThatCannotBeUsedNamesTheFieldAndWhatToWrite(t *testing.T) {
 	for raw, want := range map[string]string{
 		``:                                      "spec.template: reading JSON: EOF",
-		`[]`:                                    "spec.template: an object is needed",
+		`[]`:                                    "spec.template: must be a JSON object",
 		`{}`:                                    "spec.template.spec.containers: at least one container is needed",
 		`{}1`:                                   "spec.template: more than one JSON value",
 		`{"spec":{"container":[{"name":"a"}]}}`: `unknown field "spec.container"; correct or remove the field`,

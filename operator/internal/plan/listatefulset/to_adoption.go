@@ -57,7 +57,7 @@ func toAdoption(in Input) (a Adoption, unfit []string) {
 		switch {
 		case !isOwnerless(x) || x.Spec.Set != in.Set.Name:
 		case x.Spec.Application != in.Set.ApplicationName():
-			unfit = append(unfit, fmt.Sprintf("PodIndex %s has no owner and is not taken over: it is of application %s; delete it: kubectl delete podindex %s",
+			unfit = append(unfit, fmt.Sprintf("PodIndex %s has no owner and is not taken over: it belongs to application %s; delete it: kubectl delete podindex %s",
 				x.Name, x.Spec.Application, x.Name))
 		default:
 			next := withSetAsOwner(in.Set, x.DeepCopy())
@@ -135,7 +135,7 @@ func sortByAdoptionOrder(statefulPods []v1alpha1.StatefulPod) []*v1alpha1.Statef
 func adoptionObstacle(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) string {
 	remove := "delete it: kubectl delete statefulpod " + p.Name
 	if p.Spec.Application != in.Set.ApplicationName() {
-		return fmt.Sprintf("it is of application %s; %s", p.Spec.Application, remove)
+		return fmt.Sprintf("it belongs to application %s; %s", p.Spec.Application, remove)
 	}
 	kind := workload.OfPod(p)
 	if kind != workload.Of(in.Set) {

@@ -85,18 +85,18 @@ func selectsPodsOfSet(in Input, pdb *policyv1.PodDisruptionBudget) bool {
 // evictionGuardedCondition returns the condition EvictionGuarded. taken is true if another object has the name of the set's PDB,
 // and others are the other PDBs that select the set's pods.
 func evictionGuardedCondition(name string, mode v1alpha1.PDBMode, taken bool, others []string) metav1.Condition {
-	whileUnanswered := "while the eviction webhook is away and spec.eviction.unanswered is PDB"
+	whileUnanswered := "while the eviction webhook is down and spec.eviction.unanswered is PDB"
 	off := mode == v1alpha1.PDBNone
 	switch {
 	case taken:
 		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonPDBTaken, fmt.Sprintf(
-			"PodDisruptionBudget %s exists and is not this set's, so nothing of ours refuses evictions %s; rename or delete it", name, whileUnanswered))
+			"PodDisruptionBudget %s exists and is not this set's, so the set has no PDB to refuse evictions %s; rename or delete it", name, whileUnanswered))
 	case len(others) > 0 && off:
 		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonOptedOut, fmt.Sprintf(
 			"spec.eviction.pdb is None: %s, PodDisruptionBudget %s decides alone", whileUnanswered, strings.Join(others, ", ")))
 	case len(others) > 0:
 		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonSecondPDB, fmt.Sprintf(
-			"PodDisruptionBudget %s selects pods of this set too; of a pod with two, Kubernetes fails every eviction with an error %s. Delete it, or write spec.eviction.pdb: None",
+			"PodDisruptionBudget %s selects pods of this set too; Kubernetes fails every eviction of a pod with two PDBs %s. Delete it, or write spec.eviction.pdb: None",
 			strings.Join(others, ", "), whileUnanswered))
 	case off:
 		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonOptedOut, "spec.eviction.pdb is None: "+whileUnanswered+", every eviction succeeds")

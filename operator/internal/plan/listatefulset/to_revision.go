@@ -76,7 +76,7 @@ func toRevisions(in Input, s desired) revisions {
 		if err != nil {
 			r.canaries[c.Name] = revision{}
 			if r.canaryProblem == nil {
-				r.canaryProblem = &specProblem{reasonTemplateInvalid, err.Error() + "; its pods stay on what they have"}
+				r.canaryProblem = &specProblem{reasonTemplateInvalid, err.Error() + "; the canary's pods keep their current Revision"}
 			}
 			continue
 		}

@@ -105,7 +105,7 @@ func (s *services) applyIfNeeded(set *v1alpha1.LiStatefulSet, want corev1.Servic
 	case !belongsToSet(set, old):
 		if s.problem == nil {
 			s.problem = &specProblem{reasonServiceTaken, fmt.Sprintf(
-				"Service %s exists and is not this set's, so clients have none; write another name into spec.clientService.name", want.Name)}
+				"Service %s exists and is not this set's, so the client Service is not created; write another name into spec.clientService.name", want.Name)}
 		}
 	case !metav1.IsControlledBy(old, set), !serviceIsAsWanted(old, &want):
 		s.apply = append(s.apply, want)

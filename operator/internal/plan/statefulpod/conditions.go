@@ -129,11 +129,11 @@ func describePodLoss(in Input, pod *corev1.Pod) string {
 	case uid == "":
 		return ""
 	case pod == nil:
-		return "the Pod is gone, removed by somebody else"
+		return "the Pod is gone, deleted without an approval"
 	case in.NodeGone:
 		return fmt.Sprintf("the Pod is lost with its node %s", pod.Spec.NodeName)
 	case pod.DeletionTimestamp != nil, Terminal(pod):
-		return "the Pod was stopped by somebody else" + stopReasonSuffix(pod)
+		return "the Pod was stopped without an approval" + stopReasonSuffix(pod)
 	}
 	return ""
 }
@@ -178,13 +178,13 @@ func describeTerminationBlocker(pod *corev1.Pod) string {
 			running = append(running, s.Name)
 		}
 	}
-	const proof = "nothing is forced without proof that its node runs nothing anymore: delete the Node, or taint it " +
+	const proof = "the operator does not force-delete a Pod that may still run: delete the Node, or taint it " +
 		corev1.TaintNodeOutOfService + ", if it is gone for good"
 	switch {
 	case len(pod.Finalizers) > 0 && len(running) == 0:
-		return fmt.Sprintf("finalizers %s hold it; whoever set them has to remove them", strings.Join(pod.Finalizers, ", "))
+		return fmt.Sprintf("finalizers %s block its deletion; the controllers that set them have to remove them", strings.Join(pod.Finalizers, ", "))
 	case len(running) > 0:
-		return fmt.Sprintf("container %s or its preStop hook still runs, as far as node %s says; %s", strings.Join(running, ", "), pod.Spec.NodeName, proof)
+		return fmt.Sprintf("container %s or its preStop hook still runs, according to node %s; %s", strings.Join(running, ", "), pod.Spec.NodeName, proof)
 	}
 	return fmt.Sprintf("node %s has not confirmed that it is gone; %s", pod.Spec.NodeName, proof)
 }

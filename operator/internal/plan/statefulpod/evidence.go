@@ -157,9 +157,9 @@ func AvailabilityOf(spod *v1alpha1.StatefulPod, pod *corev1.Pod, now time.Time) 
 	case pod.DeletionTimestamp != nil:
 		return unavailableBecause("its Pod terminates")
 	case !createdFrom(pod, revision, restart):
-		return unavailableBecause(fmt.Sprintf("its Pod runs revision %s, approved is %s", pod.Labels[v1alpha1.LabelRevision], revision))
+		return unavailableBecause(fmt.Sprintf("its Pod runs revision %s, but the approved revision is %s", pod.Labels[v1alpha1.LabelRevision], revision))
 	case pod.Status.ObservedGeneration != 0 && pod.Status.ObservedGeneration < pod.Generation:
-		return unavailableBecause("its node has not taken up the Pod's last change")
+		return unavailableBecause("its node has not observed the Pod's last change yet")
 	}
 	if why, in := pendingInPlaceUpdate(spod, pod, now); why != "" {
 		return Availability{Message: why, In: in}
@@ -174,7 +174,7 @@ func AvailabilityOf(spod *v1alpha1.StatefulPod, pod *corev1.Pod, now time.Time) 
 	wait := time.Duration(spod.Spec.MinReadySeconds) * time.Second
 	left := ready.LastTransitionTime.Add(wait).Sub(now)
 	if wait > 0 && left > 0 {
-		return Availability{Ready: true, Message: fmt.Sprintf("ready, and available once it is for %s", wait), In: left}
+		return Availability{Ready: true, Message: fmt.Sprintf("its Pod is Ready, and becomes available after minReadySeconds (%s)", wait), In: left}
 	}
 	return Availability{Available: true, Ready: true}
 }

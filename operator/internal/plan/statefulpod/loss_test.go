@@ -44,7 +44,7 @@ func TestNothingIsForcedWithoutProofThatTheNodeIsGone(t *testing.T) {
 	}
 	require.Equal(t, "d1", Make(updates().pod("u1", "r0", runs("a:1")).nodeGone(true).Input).Status.Impossible, "so that the pod can be moved")
 	p := Make(statefulPod().nodeGone(true).Input)
-	require.Equal(t, "its volumes can only be used on node n1, which is gone; a swap brings it to another node, or it comes back with that one", p.Status.Message)
+	require.Equal(t, "its volumes can only be used on node n1, which is gone; a swap moves the pod to another node, or it restarts when that node is back", p.Status.Message)
 }
 
 func later(l *look, by time.Duration) *look {
@@ -63,7 +63,7 @@ func TestAPodPastItsGracePeriodSaysSinceWhenAndWhatHoldsIt(t *testing.T) {
 	p = Make(later(l, 35*time.Second).Input)
 	require.True(t, p.WriteStatus)
 	require.Equal(t, "the Pod should have been gone by 2026-01-05 12:00:30 UTC, after a grace period of 30s: container main or its preStop hook "+
-		"still runs, as far as node n1 says; nothing is forced without proof that its node runs nothing anymore: delete the Node, or taint it "+
+		"still runs, according to node n1; the operator does not force-delete a Pod that may still run: delete the Node, or taint it "+
 		"node.kubernetes.io/out-of-service, if it is gone for good", condition(p, v1alpha1.ConditionTerminating).Message)
 
 	l.Pod.Status.ContainerStatuses, l.Pod.Finalizers = nil, []string{"example.com/backup"}

@@ -77,7 +77,7 @@ func TestAPendingPodWhoseClaimIsMissingGetsItMade(t *testing.T) {
 
 func TestTheWaitForAClaimSaysWhichAndWhatEndsIt(t *testing.T) {
 	p := Make(statefulPod().claims("data").claim("data-db-0", deleting).Input)
-	require.Equal(t, "PVC data-db-0 is being deleted since 12:00:00 UTC; the Pod is created once it is gone and recreated", p.Wait)
+	require.Equal(t, "PVC data-db-0 is being deleted since 12:00:00 UTC; the Pod is created once the PVC is deleted and recreated", p.Wait)
 	require.Equal(t, p.Wait, p.Status.Message)
 	require.True(t, p.WriteStatus)
 }
@@ -260,7 +260,7 @@ func TestALostPodIsReportedWithItsCause(t *testing.T) {
 	require.True(t, p.WriteStatus)
 	require.False(t, p.Status.Available)
 	require.True(t, p.Status.EverAvailable)
-	require.Equal(t, "the Pod was stopped by somebody else: Evicted", condition(p, v1alpha1.ConditionPodLost).Message)
+	require.Equal(t, "the Pod was stopped without an approval: Evicted", condition(p, v1alpha1.ConditionPodLost).Message)
 
 	gone := statefulPod()
 	gone.StatefulPod.Status = known

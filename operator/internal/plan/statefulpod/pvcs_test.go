@@ -162,7 +162,7 @@ func TestAPodDoesNotStartOnAVolumeThatGoesWithAnEarlierSet(t *testing.T) {
 		p := Make(l.Input)
 		require.Equal(t, c.verb, p.Verb, name)
 		if c.verb == Nothing {
-			require.Equal(t, "PVC data-db-0 goes with an earlier set db, which was deleted; the Pod is created once it is gone and recreated", p.Wait)
+			require.Equal(t, "PVC data-db-0 is owned by an earlier set db, which was deleted, so Kubernetes will delete it; the Pod is created once the PVC is deleted and recreated", p.Wait)
 		}
 	}
 }
@@ -281,7 +281,7 @@ func TestAClaimOfAnotherSetIsNotGrownAndItsUserIsLeftAlone(t *testing.T) {
 	require.Equal(t, Nothing, p.Verb)
 	require.Empty(t, p.CreateClaims)
 	require.Empty(t, p.GrowClaims)
-	const why = "PVC data-x-db-0 is that of pod x-db-0 of another set, whose names add up to the same; recreate this set under another name"
+	const why = "PVC data-x-db-0 belongs to pod x-db-0 of another set, which has the same PVC names; recreate this set under another name"
 	require.Equal(t, why, p.Wait)
 
 	used := statefulPod().wants("data-x", "20Gi").claim("data-x-db-0", theirs, sized("10Gi", "10Gi")).pod("u1", "r1")

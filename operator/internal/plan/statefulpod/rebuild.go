@@ -165,13 +165,13 @@ func (r *rebuilder) recordOldVolumes() {
 		isRequested := len(r.spec.ClaimUIDs) == 0 || slices.Contains(r.spec.ClaimUIDs, string(pvc.UID))
 		switch {
 		case !isRequested:
-			r.giveUp("PVC %s was created after the request, so nothing is deleted; ask again if that PVC is to go too", pvc.Name)
+			r.giveUp("PVC %s was created after the request, so nothing is deleted; request the rebuild again to delete that PVC too", pvc.Name)
 			return
 		case pvc.DeletionTimestamp != nil:
 			r.giveUp("PVC %s is being deleted already; delete pod %s, and it starts with a new one", pvc.Name, r.StatefulPod.Name)
 			return
 		case podOfOtherSet(r.StatefulPod, pvc) != "":
-			r.giveUp("PVC %s is that of pod %s of another set, so nothing is deleted", pvc.Name, podOfOtherSet(r.StatefulPod, pvc))
+			r.giveUp("PVC %s belongs to pod %s of another set, so nothing is deleted", pvc.Name, podOfOtherSet(r.StatefulPod, pvc))
 			return
 		}
 		all = append(all, r.toOldVolume(pvc))
@@ -321,7 +321,7 @@ func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 		r.plan.Decision = g.Decision
 		r.plan.Claims = pvcs
 	case !r.abandonDeletes(pvcs, g.Decision):
-		r.plan.Impossible = fmt.Sprintf("decision %s was not acted on in time; the rebuild is asked about again", g.Decision)
+		r.plan.Impossible = fmt.Sprintf("decision %s was not acted on in time; the rebuild needs a new approval", g.Decision)
 	}
 }
 

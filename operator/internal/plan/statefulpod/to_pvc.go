@@ -63,7 +63,7 @@ func describePVCDeletion(spod *v1alpha1.StatefulPod, pvc *corev1.PersistentVolum
 	case pvc.DeletionTimestamp != nil:
 		return fmt.Sprintf("%s is being deleted since %s", pvc.Name, pvc.DeletionTimestamp.UTC().Format("15:04:05 MST"))
 	case set != nil && LeftToCollector(pvc, set.UID):
-		return fmt.Sprintf("%s goes with an earlier set %s, which was deleted", pvc.Name, set.Name)
+		return fmt.Sprintf("%s is owned by an earlier set %s, which was deleted, so Kubernetes will delete it", pvc.Name, set.Name)
 	}
 	return ""
 }
@@ -110,7 +110,7 @@ func comparePVCs(in Input) pvcState {
 		case old == nil:
 			c.toCreate = append(c.toCreate, newPVC(in.StatefulPod, t, name))
 		case podOfOtherSet(in.StatefulPod, old) != "":
-			waits = append(waits, fmt.Sprintf("PVC %s is that of pod %s of another set, whose names add up to the same; recreate this set under another name",
+			waits = append(waits, fmt.Sprintf("PVC %s belongs to pod %s of another set, which has the same PVC names; recreate this set under another name",
 				name, podOfOtherSet(in.StatefulPod, old)))
 		case describePVCDeletion(in.StatefulPod, old) != "":
 			deleted = append(deleted, describePVCDeletion(in.StatefulPod, old))
@@ -136,7 +136,7 @@ func comparePVCs(in Input) pvcState {
 	if len(deleted) > 0 {
 		consequence := "its data is lost when the Pod stops"
 		if in.Pod == nil {
-			consequence = "the Pod is created once it is gone and recreated"
+			consequence = "the Pod is created once the PVC is deleted and recreated"
 		}
 		waits = append(waits, "PVC "+strings.Join(deleted, ", PVC "), consequence)
 	}

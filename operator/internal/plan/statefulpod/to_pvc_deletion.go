@@ -22,7 +22,7 @@ func planPVCDeletion(in Input, p *Plan) {
 	switch {
 	case len(left) == 0:
 	case in.Retained:
-		p.Wait = "the set keeps the PVCs of what is scaled in (spec.retention.whenScaled), so they stay"
+		p.Wait = "the PVCs stay, because the set retains them after a scale-in (spec.retention.whenScaled)"
 	case approvedInThisTerm && approvalIsUsable(in):
 		p.Verb = DeleteClaims
 		p.Decision = g.Decision
@@ -34,7 +34,7 @@ func planPVCDeletion(in Input, p *Plan) {
 			}
 		}
 		if len(p.Claims) == 0 {
-			p.Impossible = fmt.Sprintf("decision %s was not acted on in time; PVCs are left as they are until asked again", g.Decision)
+			p.Impossible = fmt.Sprintf("decision %s was not acted on in time; the PVCs stay until there is a new approval", g.Decision)
 			return
 		}
 		p.Verb = AbandonClaimDeletion

@@ -182,8 +182,8 @@ func describeStrandedVolumes(in Input) string {
 	case !in.NodeGone || in.Reach == nil || len(in.Reach.Local) == 0:
 		return ""
 	case in.Reach.NodeLocal:
-		return fmt.Sprintf("its volumes can only be used on node %s, which is gone; a swap brings it to another node, or it comes back with that one", node)
+		return fmt.Sprintf("its volumes can only be used on node %s, which is gone; a swap moves the pod to another node, or it restarts when that node is back", node)
 	}
-	return fmt.Sprintf("the data of PVC %s was kept on node %s, which is gone, and that of its other PVCs was not; delete the former, and it is recreated, "+
-		"empty, beside the others", strings.Join(in.Reach.Local, ", "), node)
+	return fmt.Sprintf("the data of PVC %s was kept on node %s, which is gone, but the pod's other PVCs are intact; delete the lost PVC, and it is recreated "+
+		"empty", strings.Join(in.Reach.Local, ", "), node)
 }

@@ -127,8 +127,8 @@ func TestOfSeveralVolumesAllHaveToBeUsableAndAllHaveToBeLost(t *testing.T) {
 	l.Pod = nil
 	p := Make(l.Input)
 	require.Equal(t, Nothing, p.Verb)
-	require.Equal(t, "the data of PVC log-db-0 was kept on node n1, which is gone, and that of its other PVCs was not; delete the former, and it is recreated, "+
-		"empty, beside the others", p.Wait)
+	require.Equal(t, "the data of PVC log-db-0 was kept on node n1, which is gone, but the pod's other PVCs are intact; delete the lost PVC, and it is recreated "+
+		"empty", p.Wait)
 	require.False(t, p.Status.NodeLocal)
 }
 
