@@ -15,7 +15,7 @@ const MaxCallSeconds = 30
 
 // Action meets one need of a Policy's rules.
 type Action struct {
-	// Need is the action that a rule names in its need, such as leader.transfer.
+	// Need is the name of the action as a rule's need gives it, such as leader.transfer.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z][a-z0-9_.-]*$`
 	Need string `json:"need"`
@@ -28,7 +28,8 @@ type Action struct {
 	// +optional
 	Parameters map[string]string `json:"parameters,omitempty"`
 
-	// Undo is made after the step, or when the step is called off, until it succeeds. The call may never have arrived.
+	// Undo is an HTTP request that is sent after the step, or when the step is called off, and is repeated until it succeeds. It is sent
+	// even if the call never arrived.
 	// +optional
 	Undo *Call `json:"undo,omitempty"`
 	// UndoWhen is Always by default. With CalledOff, a step that has succeeded keeps what the call did, as a decommission should.
@@ -109,21 +110,21 @@ type ActionRecord struct {
 	Pod string `json:"pod"`
 	// Index of that pod.
 	Index int32 `json:"index"`
-	// ACM makes the calls.
+	// ACM names the ACM that makes the calls.
 	ACM string `json:"acm"`
-	// Need is as the rule gave it.
+	// Need is the need as the rule returned it.
 	Need Need `json:"need"`
-	// Since is when the rule first gave it.
+	// Since is when the rule first returned the need.
 	Since metav1.Time `json:"since"`
-	// Digest is of the action's call and undo. The ACM makes no call of another version. It is empty for the ACM's own actions.
+	// Digest is a hash of the action's call and undo. The ACM makes no call if the action has changed since. It is empty for the ACM's built-in actions.
 	Digest string `json:"digest"`
-	// Undo is a copy, which an edit of the Policy does not change.
+	// Undo is a copy of the action's undo. A later edit of the Policy does not change it.
 	// +optional
 	Undo *Call `json:"undo,omitempty"`
-	// UndoWhen is a copy too.
+	// UndoWhen is a copy of the action's undoWhen.
 	// +optional
 	UndoWhen UndoWhen `json:"undoWhen,omitempty"`
-	// CalledAt is since when the call succeeds.
+	// CalledAt is the time since which the call has succeeded.
 	// +optional
 	CalledAt *metav1.Time `json:"calledAt,omitempty"`
 	// UndoingSince is when the undo became due.

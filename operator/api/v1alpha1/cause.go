@@ -2,16 +2,16 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// RootCause is what holds a set up. Reasons that only follow from it are left out.
+// RootCause is what blocks a set. Reasons that only follow from it are left out.
 type RootCause struct {
 	// Code is a reason code such as node.unreachable, or the reason of one of the set's conditions.
 	Code string `json:"code"`
 	// ByPolicy is true when a rule gave the code.
 	// +optional
 	ByPolicy bool `json:"byPolicy,omitempty"`
-	// Subject is where the cause lies: pod/db-1, node/n1 or set/db.
+	// Subject is the object that has the problem: pod/db-1, node/n1 or set/db.
 	Subject string `json:"subject"`
-	// Set is the set that the cause strikes first. It may be another set of the application.
+	// Set is the set that the cause affects first. It may be another set of the application.
 	Set string `json:"set"`
 	// Message says what is wrong.
 	// +optional

@@ -14,7 +14,7 @@ const (
 	LabelGuard = "assent.dev/guard"
 	// LabelHolds on a Pod or PVC: this label lists the steps that are held, with dots between them, unless all are.
 	LabelHolds = "assent.dev/holds"
-	// LabelSelected on a Pod: this label has the Pod's UID while a Policy selects it as a pod. The ACM asks such a pod though its
+	// LabelSelected on a Pod: this label has the Pod's UID while a Policy selects it as a pod. The ACM queries such a pod though its
 	// owner has another name than its stand-in. A template that copies the labels cannot have it.
 	LabelSelected = "assent.dev/selected"
 	// LabelUnguarded on a Pod or PVC: this label frees it, although its StatefulSet names a policy. The value is that policy, so a
@@ -28,7 +28,7 @@ const (
 	// LabelSuspendable on a ValidatingAdmissionPolicyBinding: this label marks the bindings that a suspension patches, and that an
 	// uninstall deletes.
 	LabelSuspendable = "assent.dev/suspendable"
-	// LabelProbe on an Inspection: this label makes it a question to the admission policies, which answer by a refusal. A binding has it too.
+	// LabelProbe on an Inspection: this label makes it a probe of the admission policies, which answer by a refusal. A binding has it too.
 	LabelProbe = "assent.dev/probe"
 	// AnnotationDeletionWish on a StatefulPod: this annotation has the UID of the last Pod that its controller was not allowed to
 	// delete.
@@ -100,28 +100,28 @@ type Guards struct {
 	Kind string `json:"kind"`
 	// Generation of the workload that the stand-in reflects.
 	Generation int64 `json:"generation"`
-	// Indices that the workload wants, as ranges such as "0-2".
+	// Indices are the workload's desired indices, as ranges such as "0-2".
 	// +optional
 	Indices string `json:"indices,omitempty"`
 	// Revision at which a deleted pod comes back.
 	// +kubebuilder:validation:MinLength=1
 	Revision string `json:"revision"`
-	// Partition is the lowest index for which revision holds.
+	// Partition is the lowest index to which revision applies.
 	// +optional
 	Partition int32 `json:"partition,omitempty"`
 	// CurrentRevision is the one at which a deleted pod below the partition comes back.
 	// +optional
 	CurrentRevision string `json:"currentRevision,omitempty"`
-	// Selector finds the pods from their creation on, before they have our labels.
+	// Selector matches the pods from their creation on, before they have Assent's labels.
 	// +optional
 	Selector *metav1.LabelSelector `json:"selector,omitempty"`
-	// TopDown: the partition follows the rollout, since the workload's controller can update only its highest old pod.
+	// TopDown is true if the partition follows the rollout, because the workload's controller can update only its highest old pod.
 	// +optional
 	TopDown bool `json:"topDown,omitempty"`
-	// OnDelete: a pod is updated only when somebody wants it deleted or evicted.
+	// OnDelete is true if a pod is updated only when its deletion or eviction is requested.
 	// +optional
 	OnDelete bool `json:"onDelete,omitempty"`
-	// Hold is how the API server recognizes the pods.
+	// Hold says how the admission policies recognize the guarded pods.
 	// +kubebuilder:validation:Enum=by-owner;by-pod;by-target;partial;none
 	Hold Hold `json:"hold"`
 	// TargetedBy is the Policy whose spec.targets selects the workload.
@@ -138,19 +138,19 @@ type Guards struct {
 	// +listType=atomic
 	// +optional
 	Owners *[]metav1.OwnerReference `json:"owners,omitempty"`
-	// Veto is why drains wait before the policy is asked: an owner is busy, or tells no size.
+	// Veto is why drains wait before the policy is evaluated: an owner is busy, or does not report its size.
 	// +optional
 	Veto *Reason `json:"veto,omitempty"`
 	// BusySince is when an owner was first seen busy. Its veto ends an hour later.
 	// +optional
 	BusySince *metav1.Time `json:"busySince,omitempty"`
-	// ConfirmReplicas repeats such a workload's annotation assent.dev/confirm-replicas for the admission policy.
+	// ConfirmReplicas is a copy of the workload's annotation assent.dev/confirm-replicas, for the admission policy.
 	// +optional
 	ConfirmReplicas string `json:"confirmReplicas,omitempty"`
-	// PolicyFound: an ACM has had spec.policy. From then on a missing policy holds the pods, and no longer ends the guard.
+	// PolicyFound is true once an ACM has found spec.policy. From then on a missing policy blocks the pods' steps, and no longer ends the guard.
 	// +optional
 	PolicyFound bool `json:"policyFound,omitempty"`
-	// Problem says what the workload asks for and does not get.
+	// Problem describes a setting of the workload that the guard cannot apply.
 	// +optional
 	Problem string `json:"problem,omitempty"`
 	// Refused is the API server's answer while it refuses to label or create a pod.

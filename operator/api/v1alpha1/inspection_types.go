@@ -40,7 +40,7 @@ const (
 
 // InspectionSpec is the request.
 type InspectionSpec struct {
-	// Set names a LiStatefulSet or a guarded StatefulSet. Its application, policy and ACM count.
+	// Set names a LiStatefulSet or a guarded StatefulSet. The request uses its application, policy and ACM.
 	Set string `json:"set"`
 	// Call is Members for roles and zones, Preview for verdicts, Explain for the rules and facts of a decision, or Record for the
 	// HTTP answers of the pods. Record needs the rights to update Policies and to get Secrets.
@@ -49,39 +49,39 @@ type InspectionSpec struct {
 	// +listType=atomic
 	// +optional
 	Pods []string `json:"pods,omitempty"`
-	// Type is the step that Preview supposes.
+	// Type is the type of the step that Preview evaluates.
 	// +optional
 	Type OperationType `json:"type,omitempty"`
-	// Stage is the one that Preview supposes. Default: the type's first.
+	// Stage is the stage that Preview evaluates. Default: the type's first stage.
 	// +optional
 	Stage Stage `json:"stage,omitempty"`
-	// Cause is the one that Preview supposes. Default: none.
+	// Cause is the cause of the step that Preview evaluates. Default: none.
 	// +optional
 	Cause string `json:"cause,omitempty"`
-	// Updates say what a deployment that Preview supposes would bring.
+	// Updates are the changes of revision that Preview assumes for a deployment.
 	// +listType=atomic
 	// +optional
 	Updates []InspectionUpdate `json:"updates,omitempty"`
-	// Operation is the one whose decision Explain is about.
+	// Operation names the Operation whose decision Explain explains.
 	// +optional
 	Operation string `json:"operation,omitempty"`
 }
 
 // InspectionUpdate is the same change of revision for several pods.
 type InspectionUpdate struct {
-	// Pods are among those of the request.
+	// Pods are the pods of the request that get this update.
 	// +listType=atomic
 	Pods []string `json:"pods"`
-	// RevisionFrom is the one that the pods have.
+	// RevisionFrom is the pods' current revision.
 	// +optional
 	RevisionFrom string `json:"revisionFrom,omitempty"`
-	// RevisionTo is absent while the revision has no name.
+	// RevisionTo is the new revision. It is absent while that has no name.
 	// +optional
 	RevisionTo string `json:"revisionTo,omitempty"`
-	// ImagesFrom are by container.
+	// ImagesFrom are the current images, by container name.
 	// +optional
 	ImagesFrom map[string]string `json:"imagesFrom,omitempty"`
-	// ImagesTo are by container.
+	// ImagesTo are the new images, by container name.
 	// +optional
 	ImagesTo map[string]string `json:"imagesTo,omitempty"`
 	// Rollback says that the pods go back to an earlier revision.

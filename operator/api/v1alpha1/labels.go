@@ -31,7 +31,7 @@ const (
 	// name.
 	AnnotationBreakGlassBy = "assent.dev/break-glass-by"
 	// AnnotationConfirmReplicas on a set or guarded StatefulSet: confirms one large scale-in. `2@7` allows 2 replicas from generation 7,
-	// so it is void after any edit of the spec. The refusal tells you the value.
+	// so it is void after any edit of the spec. The refusal shows the value to write.
 	AnnotationConfirmReplicas = "assent.dev/confirm-replicas"
 	// AnnotationConfirmDeletion on a CRD or Pod: `true` allows deleting one of Assent's CRDs with all its objects, or a Pod of a
 	// targeted StatefulSet without an approval.
@@ -57,7 +57,7 @@ const (
 	// AnnotationEvictionWish on a StatefulPod: an eviction that was requested, as JSON.
 	AnnotationEvictionWish = "assent.dev/eviction-wish"
 	// AnnotationAnswered on an Eviction: the webhook has let the eviction pass. It is set as a label too, by which admission policies skip that eviction.
-	// The operator's own evictions have the value granted. On a Policy: the operator has heard of its last new targets.
+	// The operator's own evictions have the value granted. On a Policy: the webhook has seen the last edit that added targets.
 	AnnotationAnswered = "assent.dev/answered"
 	// AnnotationMaintenanceStatus on a Node: the answer to a maintenance request, as JSON.
 	AnnotationMaintenanceStatus = "assent.dev/maintenance-status"

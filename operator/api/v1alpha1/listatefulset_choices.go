@@ -28,8 +28,7 @@ type VolumeClaimTemplate struct {
 	Spec corev1.PersistentVolumeClaimSpec `json:"spec"`
 	// UnknownSpec holds those fields as a JSON object; empty when there are none.
 	UnknownSpec string `json:"-"`
-	// Smaller allows lowering the storage request. PVCs that are larger keep their size. Those that were still to be expanded need not
-	// be.
+	// Smaller allows lowering the storage request. PVCs that are larger keep their size, and a pending expansion is no longer required.
 	// +optional
 	Smaller bool `json:"smaller,omitempty"`
 }
@@ -246,11 +245,11 @@ const (
 // Eviction says how the Eviction API is answered.
 type Eviction struct {
 	// PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
-	// DenyAll allows none, so node autoscalers do not even ask. None creates no PDB.
+	// DenyAll allows none, so node autoscalers request no eviction. None creates no PDB.
 	// +optional
 	// +kubebuilder:validation:Enum=Managed;DenyAll;None
 	PDB PDBMode `json:"pdb,omitempty"`
-	// Unanswered says what becomes of an eviction while the operator does not answer. Refuse needs config/guards, and is the
+	// Unanswered says what happens to an eviction while the operator does not answer. Refuse needs config/guards, and is the
 	// default unless the installation sets another.
 	// PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
 	// +optional

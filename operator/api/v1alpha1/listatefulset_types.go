@@ -49,7 +49,7 @@ type LiStatefulSetList struct {
 	Unreadable []string `json:"-"`
 }
 
-// LiStatefulSetSpec is what the user wants.
+// LiStatefulSetSpec is the desired state of the set.
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.identity) ? self.identity : 'Incarnation') == (has(oldSelf.identity) ? oldSelf.identity : 'Incarnation')",message="spec.identity: cannot be changed, since it decides pod names; create a new LiStatefulSet instead"
 // +kubebuilder:validation:XValidation:rule="(has(self.volumeClaimTemplates) ? self.volumeClaimTemplates.size() : 0) == (has(oldSelf.volumeClaimTemplates) ? oldSelf.volumeClaimTemplates.size() : 0) && (!has(self.volumeClaimTemplates) || self.volumeClaimTemplates.all(n, oldSelf.volumeClaimTemplates.exists(o, o.name == n.name)))",message="spec.volumeClaimTemplates: templates cannot be added or removed, since running pods cannot change their volumes; keep the old templates, and create a new LiStatefulSet for other volumes"
@@ -147,7 +147,7 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 1 : self.matches('^([1-9][0-9]?|100)%$')",message="maxUnavailable: want a number of at least 1, or 1% to 100%"
 	MaxUnavailable *intstr.IntOrString `json:"maxUnavailable,omitempty"`
 
-	// ApplicationMaxUnavailable is the same cap over all sets of the application. Default: the largest of its sets'.
+	// ApplicationMaxUnavailable is the hard cap over all sets of the application. Default: the largest maxUnavailable of its sets.
 	//
 	// +optional
 	// +kubebuilder:validation:Minimum=1
@@ -159,7 +159,7 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Minimum=0
 	MinReadySeconds int32 `json:"minReadySeconds,omitempty"`
 
-	// ProgressDeadlineSeconds is how long a pod may take to become available before a condition says so. Default 600.
+	// ProgressDeadlineSeconds is how long a pod may take to become available before the condition Stalled reports it. Default 600.
 	//
 	// +optional
 	// +kubebuilder:validation:Minimum=1
@@ -221,7 +221,7 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Enum=Index;Incarnation
 	Identity IdentityMode `json:"identity,omitempty"`
 
-	// Restore: Auto recreates a missing pod at once, RequireApproval asks first. Default Auto.
+	// Restore says how a lost pod comes back. Auto (default) recreates it at once. RequireApproval waits for the policy's approval.
 	//
 	// +optional
 	// +kubebuilder:validation:Enum=Auto;RequireApproval
@@ -309,7 +309,7 @@ type LiStatefulSetStatus struct {
 	// EverAvailable are the ranges of indices that have been available at least once, such as "0-2,5".
 	// +optional
 	EverAvailable string `json:"everAvailable,omitempty"`
-	// RemovedPods keeps spec.takenDownAt of the StatefulPods that were deleted lately.
+	// RemovedPods keeps spec.takenDownAt of recently deleted StatefulPods, for policies that limit the pace.
 	// +optional
 	// +listType=atomic
 	RemovedPods []RemovedPod `json:"removedPods,omitempty"`
@@ -330,7 +330,7 @@ type LiStatefulSetStatus struct {
 	// PolicyObject is true once a Policy of that name has decided. If it is deleted, steps wait, and no bundle takes over.
 	// +optional
 	PolicyObject bool `json:"policyObject,omitempty"`
-	// WouldHold is what the set's Policy has let pass under mode Observe.
+	// WouldHold counts the steps that the set's Policy would have held, while it has mode Observe.
 	// +optional
 	WouldHold *WouldHold `json:"wouldHold,omitempty"`
 	// Secrets of the pods that the ACM may read, for the login and the CA of the members.
@@ -351,7 +351,7 @@ type LiStatefulSetStatus struct {
 	// Summary says what the set is doing, and what it waits for.
 	// +optional
 	Summary Summary `json:"summary,omitempty"`
-	// Cause is what holds the set up, with the ways out. It is absent at rest, and while steps follow one another as usual.
+	// Cause is what blocks the set, with commands that resolve it. It is absent while the set is idle, or its steps progress normally.
 	// +optional
 	Cause *RootCause `json:"cause,omitempty"`
 	// Unseen says what would help while the condition MembersVisible is False.
@@ -362,11 +362,11 @@ type LiStatefulSetStatus struct {
 	// +listType=atomic
 	// +optional
 	SilentMembers []PolicyMember `json:"silentMembers,omitempty"`
-	// UnseenSince is since when the ACM has seen no member of the application. It is set only with the ACM's --drain-unseen-after.
+	// UnseenSince is the time since which the ACM has seen no member of the application. It is set only with the ACM's --drain-unseen-after.
 	// +optional
 	UnseenSince *metav1.Time `json:"unseenSince,omitempty"`
-	// DataAtRisk are the application's pods whose members last reported a failing disk, or no persistence. They are not drained
-	// unseen. It is set only with the ACM's --drain-unseen-after.
+	// DataAtRisk are the application's pods whose members last reported a failing disk, or no persistence. The ACM's
+	// --drain-unseen-after does not apply to them. The field is set only with that flag.
 	// +kubebuilder:validation:MaxItems=256
 	// +listType=atomic
 	// +optional
@@ -379,7 +379,7 @@ type LiStatefulSetStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// Decider is a policy at an ACM.
+// Decider names a policy, and the ACM that evaluates it.
 type Decider struct {
 	// Policy is the name of the Policy or bundle.
 	Policy string `json:"policy"`
@@ -413,7 +413,7 @@ type Override struct {
 	// +optional
 	// +listType=atomic
 	Checks []string `json:"checks,omitempty"`
-	// Force names the one Operation whose waiting instances are granted without asking.
+	// Force names the one Operation whose waiting steps are granted without the policy's approval.
 	// +optional
 	Force string `json:"force,omitempty"`
 	// Indices that it is limited to; all when empty.
@@ -430,10 +430,10 @@ type Override struct {
 
 // Unseen is the ACM's advice about members that it cannot see.
 type Unseen struct {
-	// ConnectionHelps: a Policy's connection can name the port, the login or the CA.
+	// ConnectionHelps is true if a port, a login or a CA in a Policy's spec.connection may fix the problem.
 	// +optional
 	ConnectionHelps bool `json:"connectionHelps,omitempty"`
-	// RefusedSecret has the password that a member refuses.
+	// RefusedSecret names the Secret with the password that a member refuses.
 	// +optional
 	RefusedSecret string `json:"refusedSecret,omitempty"`
 	// RefusedKey is the key in that Secret.
@@ -441,7 +441,7 @@ type Unseen struct {
 	RefusedKey string `json:"refusedKey,omitempty"`
 }
 
-// Summary answers "how far, and what is it waiting for". It is derived for people and never read by a controller.
+// Summary says in one line what the set is doing, and what it waits for. It is meant for people, not for programs.
 type Summary struct {
 	// State in one word: Stable, ScalingOut, ScalingIn, Updating, Disrupted, Swapping, Restoring, Waiting, Denied, Paused, Invalid, Observing, Suspended.
 	// +optional

@@ -122,7 +122,7 @@ func (s InstanceState) Ended() bool {
 // No request changes both status and spec. So the rule below spares a write of progress the comparison of 256 instances.
 
 // Operation is one type of change and the pods it concerns. Its spec is immutable; approval is per pod. Its status is a
-// projection of the StatefulPods' grants.
+// summary of the StatefulPods' grants.
 //
 // Written by: the podindex controller (spec), the operation controller (status).
 //
@@ -196,7 +196,7 @@ type OperationSpec struct {
 	// Target is what the pods should become.
 	// +optional
 	Target Target `json:"target,omitempty"`
-	// Generation of the PodIndex that asked for it.
+	// Generation of the PodIndex from which the Operation was created.
 	Generation int64 `json:"generation"`
 	// Deadline by which maintenance happens anyway.
 	// +optional
@@ -235,16 +235,16 @@ type OperationStatus struct {
 	// Progress for people: "1/3" when one step of three has succeeded.
 	// +optional
 	Progress string `json:"progress,omitempty"`
-	// State for people: that of the instance furthest on the way. In the end Complete, or Withdrawn or Superseded if no step has succeeded.
+	// State is the state of the most advanced instance. At the end it is Complete, or Withdrawn or Superseded if no step has succeeded.
 	// +optional
 	State string `json:"state,omitempty"`
-	// Reason code of the instance shown.
+	// Reason is the reason code of the instance that state describes.
 	// +optional
 	Reason string `json:"reason,omitempty"`
-	// Message: "etcd-1: 1 of 3 voters would be up, 2 needed".
+	// Message says which pod waits for what, such as "etcd-1: 1 of 3 voters would be up, 2 needed".
 	// +optional
 	Message string `json:"message,omitempty"`
-	// Since when State and Reason hold.
+	// Since is when state or reason last changed.
 	// +optional
 	Since *metav1.Time `json:"since,omitempty"`
 	// CompletedAt is when the last instance ended.
@@ -272,7 +272,7 @@ type InstanceStatus struct {
 	Stage Stage `json:"stage,omitempty"`
 	// State of that stage.
 	State InstanceState `json:"state"`
-	// Since when the state holds.
+	// Since is when the state last changed.
 	// +optional
 	Since *metav1.Time `json:"since,omitempty"`
 	// WaitingSince is when the ACM was first asked about this instance.
@@ -284,10 +284,10 @@ type InstanceStatus struct {
 	// DecisionID of the last answer that was acted on, or of the denial.
 	// +optional
 	DecisionID string `json:"decisionID,omitempty"`
-	// Key that a denial holds for.
+	// Key identifies the desired state that a denial applies to.
 	// +optional
 	Key string `json:"key,omitempty"`
-	// DenialToken came with a denial and goes back to the ACM, which tells by it whether the denial still stands.
+	// DenialToken came with a denial. The operator sends it back, so that the ACM can check whether the denial still stands.
 	// +optional
 	DenialToken string `json:"denialToken,omitempty"`
 	// RetryAt is when a denied step is evaluated again.
@@ -306,7 +306,7 @@ type InstanceStatus struct {
 	// NeedsSince says when each action was first asked for. A need that is met stays here until the step ends or stops preparing.
 	// +optional
 	NeedsSince map[string]metav1.Time `json:"needsSince,omitempty"`
-	// MaxPreparing is how many pods the policy lets prepare at once. So many scale-ins of the set are open.
+	// MaxPreparing is how many pods the policy lets prepare at once. The operator opens that many scale-ins of the set.
 	// +optional
 	MaxPreparing int32 `json:"maxPreparing,omitempty"`
 	// SupersededBy names the Operation that took over.
@@ -352,7 +352,7 @@ type ReasonKind string
 const (
 	// KindUnknownFact: the policy cannot tell. What was prepared for the step stays.
 	KindUnknownFact ReasonKind = "UnknownFact"
-	// KindFinal: no waiting ends it, since the application is as well as it can be.
+	// KindFinal: waiting does not help, since the application is as healthy as it can be.
 	KindFinal ReasonKind = "Final"
 	// KindFloor: the platform's floor gave the reason.
 	KindFloor ReasonKind = "Floor"
@@ -373,10 +373,10 @@ type Need struct {
 	// +optional
 	// +kubebuilder:pruning:PreserveUnknownFields
 	Parameters *runtime.RawExtension `json:"parameters,omitempty"`
-	// ByACM: the ACM has an action of its own for it. A Policy's action comes first.
+	// ByACM is true if the ACM has a built-in action for this need. An action of the Policy takes precedence.
 	// +optional
 	ByACM bool `json:"byACM,omitempty"`
-	// Undo: that action is undone after the step.
+	// Undo is true if the built-in action is undone after the step.
 	// +optional
 	Undo bool `json:"undo,omitempty"`
 }

@@ -49,7 +49,7 @@ const (
 	Absent  Presence = "Absent"
 )
 
-// PodIndexSpec is what is wanted of the block's indices.
+// PodIndexSpec is the desired state of the block's indices.
 type PodIndexSpec struct {
 	// Set that the block belongs to.
 	Set string `json:"set"`
@@ -73,7 +73,7 @@ type PodIndexSpec struct {
 	Maintenance []MaintenanceWish `json:"maintenance,omitempty"`
 }
 
-// StagedIndex is what is wanted of one index.
+// StagedIndex is the desired state of one index.
 type StagedIndex struct {
 	// Index of the pod.
 	// +kubebuilder:validation:Minimum=0
@@ -111,24 +111,24 @@ type MaintenanceWish struct {
 	// RequestID identifies the request.
 	// +optional
 	RequestID string `json:"requestID,omitempty"`
-	// Deadline after which it will happen anyway, as the Node's annotation says.
+	// Deadline is when the maintenance happens anyway, from the Node's annotation.
 	// +optional
 	Deadline *metav1.Time `json:"deadline,omitempty"`
-	// NodeGone: there is proof that nothing runs on the node anymore: it is deleted, or a person has tainted it out-of-service.
+	// NodeGone is true if the node is proven to run nothing anymore: the Node is deleted, or is tainted out-of-service.
 	// +optional
 	NodeGone bool `json:"nodeGone,omitempty"`
-	// Emptied: all pods are to leave the node. It is marked, or it was cordoned or tainted, as kubectl drain and autoscalers do before they
-	// evict one pod after another.
+	// Emptied is true if all pods have to leave the node. The Node is marked for maintenance, or is cordoned or tainted, as
+	// kubectl drain and autoscalers do before they evict its pods.
 	// +optional
 	Emptied bool `json:"emptied,omitempty"`
 }
 
-// PodIndexStatus is the podindex controller's ledger of reservations.
+// PodIndexStatus records the podindex controller's reservations.
 type PodIndexStatus struct {
 	// ObservedGeneration is the generation that the status is about.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Sequence of the last Operation reserved; never goes back.
+	// Sequence is the number of the last reserved Operation. It never decreases.
 	// +optional
 	Sequence int64 `json:"sequence,omitempty"`
 	// Claims are the reservations of live Operations. An index has at most one reservation of each type.
@@ -199,7 +199,7 @@ type ClaimedInstance struct {
 	// Canary that the index belongs to.
 	// +optional
 	Canary string `json:"canary,omitempty"`
-	// Released: the instance has ended and no longer holds its index. The entry goes with the reservation.
+	// Released is true once the instance has ended and no longer reserves its index. The entry is removed with the reservation.
 	// +optional
 	Released bool `json:"released,omitempty"`
 }

@@ -11,12 +11,12 @@ type GuardOptions struct {
 	// +optional
 	MaxUnavailable *intstr.IntOrString `json:"maxUnavailable,omitempty"`
 
-	// ApplicationMaxUnavailable is the same cap over all guarded sets of an application. Default: the largest of its sets'.
+	// ApplicationMaxUnavailable is the hard cap over all guarded sets of an application. Default: the largest maxUnavailable of its sets.
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	ApplicationMaxUnavailable *int32 `json:"applicationMaxUnavailable,omitempty"`
 
-	// ProgressDeadlineSeconds is how long a guarded pod may take to become available before a condition says so. Default 600.
+	// ProgressDeadlineSeconds is how long a guarded pod may take to become available before the condition Stalled reports it. Default 600.
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	ProgressDeadlineSeconds *int32 `json:"progressDeadlineSeconds,omitempty"`

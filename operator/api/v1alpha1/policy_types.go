@@ -50,7 +50,7 @@ const (
 	PolicyObserve PolicyMode = "Observe"
 )
 
-// PolicySpec is what the team wants.
+// PolicySpec has the team's rules, targets and credentials.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.extends) != has(self.bundle)",message="write either extends, which names a bundle of the cluster such as default, or bundle"
 // +kubebuilder:validation:XValidation:rule="has(self.targets) || !has(self.holds) && !has(self.applicationLabel) && !has(self.size) && !has(self.busyWhen)",message="holds, applicationLabel, size and busyWhen apply only together with targets; write targets, or remove them"
@@ -58,7 +58,7 @@ const (
 type PolicySpec struct {
 	PolicyRules  `json:",inline"`
 	GuardOptions `json:",inline"`
-	// Mode Observe holds nothing, and records what it would have held. The platform's floor holds in both modes.
+	// Mode is Enforce or Observe. Observe holds no step, and records which it would have held. The platform's floor applies in both modes.
 	// +kubebuilder:default=Enforce
 	// +optional
 	Mode PolicyMode `json:"mode,omitempty"`
@@ -83,13 +83,13 @@ type PolicySpec struct {
 	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`
 	// +optional
 	ApplicationLabel string `json:"applicationLabel,omitempty"`
-	// Size is how many pods each application of selected pods has. Default: what their owners want.
+	// Size is how many pods each application of selected pods has. Default: the size that their owners report.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000
 	// +optional
 	Size int32 `json:"size,omitempty"`
-	// BusyWhen says by which status an owner of the targets holds their drains. Default: the switchovers, upgrades and backups of the
-	// common operators. With an empty list no status does.
+	// BusyWhen lists the status values of a target's owner during which its drains wait. Default: the switchovers, upgrades and backups
+	// of the common operators. With an empty list, drains never wait for an owner's status.
 	// +kubebuilder:validation:MaxItems=8
 	// +listType=atomic
 	// +optional
@@ -121,7 +121,7 @@ type OwnerStatus struct {
 	Values []string `json:"values"`
 }
 
-// PolicyRules are the fields that make a revision. While they have a mistake, the last good ones decide.
+// PolicyRules are the fields that make a revision. While they have an error, the last good revision decides.
 type PolicyRules struct {
 	// Extends names a bundle of the cluster, such as etcd or redis_cluster.
 	// +kubebuilder:validation:MinLength=1
@@ -162,11 +162,11 @@ type PolicyRules struct {
 	// +optional
 	Recordings *runtime.RawExtension `json:"recordings,omitempty"`
 
-	// Rego is further rules of the bundle's package. It needs no package line.
+	// Rego has further rules for the bundle's package. It needs no package line.
 	// +kubebuilder:validation:MaxLength=65536
 	// +optional
 	Rego string `json:"rego,omitempty"`
-	// Tests are Rego tests that the rules must pass. They know the package as policy, and the library's helpers as testing.
+	// Tests are Rego tests that the rules must pass. They can refer to the package as policy, and to the library's helpers as testing.
 	// +kubebuilder:validation:MaxLength=65536
 	// +optional
 	Tests string `json:"tests,omitempty"`
@@ -236,7 +236,7 @@ type BundleKey struct {
 	Scope string `json:"scope,omitempty"`
 }
 
-// PolicyConnection is what the members want to see, and where they listen.
+// PolicyConnection has the credentials and the ports with which the ACM connects to the members.
 type PolicyConnection struct {
 	// SecretRef names the Secret with the password or token.
 	// +optional
@@ -253,7 +253,7 @@ type PolicyConnection struct {
 	// +optional
 	Ports map[string]intstr.IntOrString `json:"ports,omitempty"`
 
-	// Servers have credentials of their own, and never get the members'.
+	// Servers are other servers that collectors or actions call. They have their own credentials, and never get those of the members.
 	// +kubebuilder:validation:MaxItems=4
 	// +listType=map
 	// +listMapKey=address
@@ -308,12 +308,12 @@ const (
 // MaxPolicySets is the maximum number of sets in the status of a Policy.
 const MaxPolicySets = 32
 
-// PolicyStatus is what the ACM says of a Policy.
+// PolicyStatus is the state of a Policy, as the ACM reports it.
 type PolicyStatus struct {
 	// ObservedGeneration is the generation that the status is about.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Revision decides now. It is the last good one while Ready is false.
+	// Revision is the revision that decides now. It is the last good one while Ready is false.
 	// +optional
 	Revision string `json:"revision,omitempty"`
 	// LastGood names the ControllerRevision with the rules that decide. An ACM that starts falls back to it, if the newest rules cannot
@@ -343,7 +343,7 @@ type PolicyStatus struct {
 type PolicySet struct {
 	// Name of the StatefulSet or LiStatefulSet.
 	Name string `json:"name"`
-	// Members are at most 16 of its pods, those that the ACM cannot see first.
+	// Members lists at most 16 of the set's pods. Those that the ACM cannot see come first.
 	// +listType=atomic
 	// +optional
 	Members []PolicyMember `json:"members,omitempty"`

@@ -6,23 +6,23 @@ import "k8s.io/apimachinery/pkg/api/resource"
 type Rebuild struct {
 	// ID names this rebuild, also on the PVs that it keeps.
 	ID string `json:"id"`
-	// Request is the id of the last request that was read from the set. It outlasts rebuilds that a node causes.
+	// Request is the id of the last request that was read from the set. A later rebuild that a node causes does not clear it.
 	// +optional
 	Request string `json:"request,omitempty"`
-	// ClaimUIDs are the PVCs that a person has asked to delete. They are absent if the node is the cause.
+	// ClaimUIDs are the UIDs of the PVCs that a user has asked to delete. They are absent if a node caused the rebuild.
 	// +optional
 	// +listType=atomic
 	ClaimUIDs []string `json:"claimUIDs,omitempty"`
-	// Node that goes for good with the old volumes.
+	// Node is the node that is removed for good with the old volumes.
 	// +optional
 	Node string `json:"node,omitempty"`
-	// Started is written with the first grant, and never taken back. From then on no other member is stopped.
+	// Started is set with the first grant, and is never cleared. From then on no other member is stopped.
 	// +optional
 	Started bool `json:"started,omitempty"`
-	// CaughtUp is the decision that has released the old volumes. It excludes canceled.
+	// CaughtUp is the id of the decision that has released the old volumes. It is never set together with canceled.
 	// +optional
 	CaughtUp string `json:"caughtUp,omitempty"`
-	// Canceled: the pod is to have its old volumes again.
+	// Canceled is true if the pod is to get its old volumes back.
 	// +optional
 	Canceled bool `json:"canceled,omitempty"`
 }
@@ -56,7 +56,7 @@ type RebuildStatus struct {
 	ID string `json:"id"`
 	// Phase is Preparing, Prepared, Interrupted, Replacing, CatchingUp, Restoring, Completed or Canceled.
 	Phase RebuildPhase `json:"phase"`
-	// Problem says what only a person can correct.
+	// Problem describes a problem that only a person can correct.
 	// +optional
 	Problem string `json:"problem,omitempty"`
 	// PodUID is that of the Pod on the new volumes.
@@ -76,7 +76,7 @@ type RebuildStatus struct {
 type OldVolume struct {
 	// Claim is the PVC's name.
 	Claim string `json:"claim"`
-	// ClaimUID is the only UID of that name that the rebuild deletes.
+	// ClaimUID is the PVC's UID. The rebuild deletes no other PVC of that name.
 	ClaimUID string `json:"claimUID"`
 	// Volume is the PV's name. It is absent if the PVC had none, or had lost it.
 	// +optional

@@ -35,7 +35,7 @@ type RevisionList struct {
 
 // RevisionSpec is the template.
 type RevisionSpec struct {
-	// Set that the template is of.
+	// Set that the template belongs to.
 	Set string `json:"set"`
 	// Template exactly as the user's, in canonical JSON (keys sorted, nulls dropped).
 	// +kubebuilder:pruning:PreserveUnknownFields
@@ -45,11 +45,11 @@ type RevisionSpec struct {
 
 // RevisionStatus counts the users of a Revision.
 type RevisionStatus struct {
-	// Pods whose desired or approved revision this is.
+	// Pods counts the pods whose desired or approved revision this is.
 	// +optional
 	Pods int32 `json:"pods"`
-	// LastUsed is when the set last wanted it, for itself or for a canary; absent while it does. The history limit removes the
-	// oldest unused first.
+	// LastUsed is when this stopped being the revision of the set or of a canary. It is absent while it still is. The history limit
+	// removes the oldest unused Revision first.
 	// +optional
 	LastUsed *metav1.Time `json:"lastUsed,omitempty"`
 }

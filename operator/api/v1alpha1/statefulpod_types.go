@@ -15,8 +15,8 @@ const (
 	Stopped ApprovedState = "Stopped"
 )
 
-// StatefulPod is what is approved for one pod, named by index and replacement number. The Pod and the PVCs follow it
-// and nothing else. Its grant is write-ahead record, lock and instruction in one.
+// StatefulPod is the approved state of one pod, named by index and replacement number. The Pod and its PVCs change only
+// as this object says. Its grant records an approval before it is acted on, locks the pod, and instructs the controller.
 //
 // Written by: the operation controller (spec), the statefulpod controller (status).
 //
@@ -62,21 +62,21 @@ type StatefulPodSpec struct {
 	// Incarnation is the pod's replacement number.
 	// +kubebuilder:validation:Minimum=0
 	Incarnation int32 `json:"incarnation"`
-	// Guarded: another controller owns and creates the Pod and its PVCs. The operator only deletes the Pod, as approved.
+	// Guarded is true if another controller owns and creates the Pod and its PVCs. The operator then only deletes the Pod, as approved.
 	// +optional
 	Guarded bool `json:"guarded,omitempty"`
-	// Replicas is how many pods a PodDisruptionBudget expects on account of this one. The set's first pod stands for all, and
-	// the others for none. The listatefulset controller writes it while a PodDisruptionBudget needs it. It scales nothing.
+	// Replicas is how many pods a PodDisruptionBudget expects for this StatefulPod: the set's replicas for the first one, and 0 for
+	// the others. The listatefulset controller writes it while a PodDisruptionBudget needs it. It scales nothing.
 	// +optional
 	// +kubebuilder:default=0
 	// +kubebuilder:validation:Minimum=0
 	Replicas int32 `json:"replicas,omitempty"`
-	// Revision approved.
+	// Revision is the approved revision.
 	Revision string `json:"revision"`
-	// Restart id approved.
+	// Restart is the approved restart id.
 	// +optional
 	Restart string `json:"restart,omitempty"`
-	// State approved.
+	// State is the approved state.
 	State ApprovedState `json:"state"`
 	// Grant is the last approval. It holds the pod's lock until status.finished names its decision.
 	// +optional
@@ -93,8 +93,8 @@ type StatefulPodSpec struct {
 	// +listType=map
 	// +listMapKey=name
 	Claims []VolumeClaimTemplate `json:"claims,omitempty"`
-	// Parameters of the approval under which the pod starts: annotations without the assent.dev/ prefix. They are for that
-	// start alone: once the pod has been ready they are taken off it, and a Pod that replaces it without an approval gets none.
+	// Parameters of the approval under which the pod starts. The Pod gets them as annotations, with the prefix assent.dev/. They
+	// are removed once the Pod has been Ready, and a Pod that replaces it without an approval gets none.
 	// +optional
 	Parameters map[string]string `json:"parameters,omitempty"`
 	// MinReadySeconds as in the set when the grant was made.
@@ -105,24 +105,23 @@ type StatefulPodSpec struct {
 	// The next approved start clears this field.
 	// +optional
 	AskedToLeave string `json:"askedToLeave,omitempty"`
-	// RestoreNeedsApproval: a lost Pod is only recreated under a grant.
+	// RestoreNeedsApproval is true if a lost Pod is recreated only under a grant.
 	// +optional
 	RestoreNeedsApproval bool `json:"restoreNeedsApproval,omitempty"`
 	// Hostname of the Pod, fixed at the StatefulPod's creation. Default: the Pod's name.
 	// +optional
 	Hostname string `json:"hostname,omitempty"`
-	// Subdomain of the Pod, fixed at the StatefulPod's creation. A hostname or subdomain of the template goes first.
-	// Empty: the set's name, and the template's hostname and subdomain are ignored.
+	// Subdomain of the Pod, fixed at the StatefulPod's creation. A hostname or subdomain in the template takes precedence.
+	// If this field is empty, the subdomain is the set's name, and the template's hostname and subdomain are ignored.
 	// +optional
 	Subdomain string `json:"subdomain,omitempty"`
-	// ClaimsFrom is the pod name under which the PVCs are named, when they are an earlier StatefulPod's. Default: the
-	// own name.
+	// ClaimsFrom is the pod name in the names of the PVCs, if they come from an earlier StatefulPod. Default: this StatefulPod's name.
 	// +optional
 	ClaimsFrom string `json:"claimsFrom,omitempty"`
 	// Gated: the Pod is created with the readiness gate assent.dev/in-service.
 	// +optional
 	Gated bool `json:"gated,omitempty"`
-	// OutOfService: the gate of a gated Pod is to be down.
+	// OutOfService is true if the readiness gate of a gated Pod is to be false.
 	// +optional
 	OutOfService bool `json:"outOfService,omitempty"`
 	// Node that the Pod has to be on; empty for any.
@@ -145,28 +144,28 @@ type Grant struct {
 	Stage Stage `json:"stage"`
 	// Decision id of the approval.
 	Decision string `json:"decision"`
-	// Session of the operator that received it, the only one that may act on it.
+	// Session is the operator's leadership term that received the approval. No other term may act on it.
 	Session string `json:"session"`
 	// PodUID of the pod to be removed or updated; empty when there was none.
 	// +optional
 	PodUID string `json:"podUID,omitempty"`
-	// Replacement is the StatefulPod that a swap's add stage brings; then this grant is the index's lock only, and the
-	// replacement carries one of the same decision.
+	// Replacement names the StatefulPod that a swap's add stage creates. This grant then only locks the index, and the
+	// replacement has a grant with the same decision.
 	// +optional
 	Replacement string `json:"replacement,omitempty"`
 	// Repair: the pod was not available when the grant was made, so that the step costs no availability.
 	// +optional
 	Repair bool `json:"repair,omitempty"`
-	// Evicts: the Pod leaves its node, and so goes through the Eviction API.
+	// Evicts is true if the Pod leaves its node, and is therefore removed through the Eviction API.
 	// +optional
 	Evicts bool `json:"evicts,omitempty"`
-	// NearDeadline: the Pod's node is about to go anyway, so a backup of the Pod's owner does not hold the eviction.
+	// NearDeadline is true if the Pod's node is about to be removed anyway. A running backup of the Pod's owner then does not block the eviction.
 	// +optional
 	NearDeadline bool `json:"nearDeadline,omitempty"`
 	// Rebuild is the id of the rebuild whose PVCs are deleted with the Pod.
 	// +optional
 	Rebuild string `json:"rebuild,omitempty"`
-	// Previous is what was approved before, to go back to if the grant is never acted on.
+	// Previous is what was approved before. It is restored if the grant is never acted on.
 	// +optional
 	Previous *Approved `json:"previous,omitempty"`
 }
@@ -204,13 +203,13 @@ type StatefulPodStatus struct {
 	// ObservedGeneration is the generation that the status is about.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Acted names the last decision whose act the API server accepted.
+	// Acted names the last decision whose write the API server accepted.
 	// +optional
 	Acted string `json:"acted,omitempty"`
-	// Started names the last decision whose parameters a pod has started with: they are not given to another.
+	// Started names the last decision whose parameters a Pod has started with. No other Pod gets them.
 	// +optional
 	Started string `json:"started,omitempty"`
-	// Finished names the last decision that is done: the pod is as it was granted to become.
+	// Finished names the last decision that is done: the pod has reached the granted state.
 	// +optional
 	Finished string `json:"finished,omitempty"`
 	// Impossible names the last decision that could not be carried out. Either the API server or the node refused an
@@ -239,22 +238,22 @@ type StatefulPodStatus struct {
 	// +optional
 	// +listType=atomic
 	LocalClaims []string `json:"localClaims,omitempty"`
-	// Available: recorded UID, not terminating, Ready for minReadySeconds, at the approved revision. While a grant is
-	// open (status.finished does not name it yet) this and the fields about the pod may be some seconds old, because a
-	// pod that is replaced as approved is worth one write, not three; the Pod itself and the Operation tell more.
+	// Available is true if the Pod with the recorded UID is not terminating, has the approved revision, and has been Ready for
+	// minReadySeconds. While a grant is open (status.finished does not name it yet), this and the other fields about the Pod may be
+	// some seconds old, to save status writes. The Pod and the Operation are more current.
 	// +optional
 	Available bool `json:"available"`
 	// EverAvailable: it was available at least once.
 	// +optional
 	EverAvailable bool `json:"everAvailable,omitempty"`
-	// Since when Available has its value.
+	// Since is when available last changed.
 	// +optional
 	Since *metav1.Time `json:"since,omitempty"`
 	// Message says what the pod waits for, or why it is not available.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// Ended tells of Pods that ended for good within minutes of their creation, one after the other: the next one is created after a
-	// pause that doubles each time. Absent once one has lasted, and after an approved start.
+	// Ended counts the Pods in a row that failed or completed within minutes of their creation. The next Pod is created after a
+	// pause that doubles each time. It is absent once a Pod has lasted, and after an approved start.
 	// +optional
 	Ended *EndedPods `json:"ended,omitempty"`
 	// EvictionRefused is Kubernetes' last refusal to evict this Pod after an approval.
@@ -274,23 +273,23 @@ type StatefulPodStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// EvictionRefusal is the answer of a PDB or of an admission rule. The grant is taken back, and the policy is asked again after a pause.
+// EvictionRefusal is a refusal by a PDB or an admission rule. The grant is revoked, and the policy is evaluated again after a pause.
 type EvictionRefusal struct {
 	// Decision id of the approval.
 	Decision string `json:"decision"`
-	// Reason says who refuses.
+	// Reason says which PDB or rule refused.
 	Reason Reason `json:"reason"`
-	// At is when.
+	// At is the time of the refusal.
 	At metav1.MicroTime `json:"refusedAt"`
 	// Tries counts the refusals in a row.
 	Tries int32 `json:"tries"`
 }
 
-// EndedPods are Pods in a row that did not last, as when their node refuses them each time.
+// EndedPods counts Pods in a row that ended early, as when their node rejects each of them.
 type EndedPods struct {
-	// Times is how many they are.
+	// Times is the number of such Pods.
 	Times int32 `json:"times"`
-	// LastUID is the last one's.
+	// LastUID is the UID of the last one.
 	LastUID string `json:"lastUID"`
 	// Reason why the last one ended, in the words of its node.
 	// +optional

@@ -2,7 +2,7 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// WouldHold sums up the steps that went on only because their Policy has mode Observe.
+// WouldHold summarizes the steps of a Policy in mode Observe, and which of them mode Enforce would have held.
 type WouldHold struct {
 	// Deferred counts the steps that would have waited.
 	Deferred int64 `json:"deferred"`
@@ -76,7 +76,7 @@ type ObservedStep struct {
 	Time metav1.Time `json:"time"`
 	// Pod of the step.
 	Pod string `json:"pod"`
-	// PodUID tells a repeated try from a new step.
+	// PodUID distinguishes a repeated try from a new step.
 	// +optional
 	PodUID string `json:"podUID,omitempty"`
 	// Type of the step.
