@@ -158,7 +158,7 @@ func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, from origi
 // reservedName matches one of the operator's labels or annotations in a template: in a selector, or in the downward API.
 var reservedName = regexp.MustCompile(`["'](assent\.dev/[\w.-]+)["']`)
 
-// checkSet refuses what a StatefulSet cannot do.
+// checkSet adds a refusal for each feature of the set that a StatefulSet lacks.
 func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) {
 	s := &set.Spec
 	for _, c := range []struct {

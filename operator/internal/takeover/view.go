@@ -140,7 +140,7 @@ func indexOf(prefix, name string) int32 {
 	return int32(n)
 }
 
-// podNames names count pods from an index on.
+// podNames returns the names of count pods, starting at the index first.
 func podNames(set string, first, count int32) []string {
 	var names []string
 	for i := range count {

@@ -225,7 +225,7 @@ func isHealthCode(code string) bool {
 	return healthRisks[prefix] != "" || slices.Contains(shipped, prefix)
 }
 
-// needsText describes a policy's preconditions.
+// needsText returns the end of "The wait ends when" for a step with these needs.
 func needsText(needs []v1alpha1.Need) string {
 	var parts []string
 	for _, n := range needs {

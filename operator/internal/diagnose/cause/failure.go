@@ -27,7 +27,7 @@ type Failure struct {
 	Text string
 }
 
-// String is the message of the condition Stalled.
+// String returns the message of the condition Stalled.
 func (f Failure) String() string { return fmt.Sprintf("%s (%s): %s", f.Class, f.Kind, f.Text) }
 
 // FailureOf returns why a StatefulPod's Pod is not available.

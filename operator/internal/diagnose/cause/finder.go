@@ -203,7 +203,7 @@ func (f *Finder) Own(pod string, step Step) Cause {
 	return f.situationOf(pod, step).causeOfReason(step.Reasons[0])
 }
 
-// Root traces the pod's wait to what has to change first.
+// Root returns the cause that has to be resolved first for the pod's step to go on.
 func (f *Finder) Root(pod string, step Step) Cause {
 	if step.Operation == nil || step.State.InFlight() {
 		return f.faults[pod]

@@ -162,7 +162,7 @@ func isShipped(bundle string) bool {
 	return slices.Contains(shipped, bundle) || slices.Contains(withoutOwnCodes, bundle)
 }
 
-// liftChecks turns the step's checks off, for this application and this type of Operation. Their settings stay in the Policy.
+// liftChecks offers to turn the step's checks off, for this application and this type of Operation. Their settings stay in the Policy.
 func liftChecks(s situation) Way {
 	var names []string
 	checks := map[string]bool{}

@@ -27,7 +27,7 @@ func replaceLostPVCs(s situation) Way {
 	return w.withRisk(s.pod + " starts without its data. Replicas may copy an empty primary, and some systems need the member added again")
 }
 
-// giveUpDisk stops a pod whose local disk is the only copy.
+// giveUpDisk offers to delete a pod whose local disk is the only copy of its data.
 func giveUpDisk(s situation) Way {
 	if s.isRebuild() {
 		return Way{}

@@ -31,7 +31,7 @@ func NodeOf(n *corev1.Node) Node {
 	return Node{Dead: dead, Lost: maintenance.Lost(n), Cordoned: n.Spec.Unschedulable, Annotated: annotated, Timed: timed, Taints: n.Spec.Taints}
 }
 
-// NodesOf names the nodes that pods are to leave, and those that the unavailable pods are on, or were on last.
+// NodesOf returns the names of the nodes that pods are to leave, and of those that the unavailable pods are on, or were on last.
 func NodesOf(pods []v1alpha1.StatefulPod, operations []v1alpha1.Operation) (names []string) {
 	for i := range pods {
 		if s := &pods[i].Status; !s.Available && s.Node != "" {

@@ -71,7 +71,7 @@ func rebuildOffDeadNode(s situation) Way {
 	return offerRebuild(s, "if the node will not return, ").withRisk("the rebuild continues only once the node is deleted or declared lost")
 }
 
-// consentToRebuild lets the operator rebuild each member whose local disk goes for good with its node.
+// consentToRebuild offers to let the operator rebuild each member whose local disk is lost for good with its node.
 func consentToRebuild(s situation) Way {
 	p := s.statefulPod(s.pod)
 	if p == nil || !maintenance.CannotSwap(p) || !s.canRebuild() || rebuild.HasConsent(s.Set, p) {
@@ -114,7 +114,7 @@ func (f *Finder) addRebuildRollbacks() {
 	}
 }
 
-// forceRelease ends a rebuild whose member is available, though the ACM cannot tell that it has caught up.
+// forceRelease offers to end a rebuild whose member is available, though the ACM cannot confirm that it has caught up.
 func forceRelease(s situation) Way {
 	if !s.isRebuild() || s.step.Stage != v1alpha1.StageRelease || s.isUnavailable(s.pod) {
 		return Way{}
@@ -123,7 +123,7 @@ func forceRelease(s situation) Way {
 	return s.overrideWay(does, "--force="+s.op.Name).withRisk("the rebuild cannot be canceled afterwards")
 }
 
-// declareRejoining writes into the team's Policy that its chart lets an empty member rejoin, or creates one.
+// declareRejoining offers to declare in the team's Policy, or in a new one, that an empty member rejoins.
 func declareRejoining(s situation) Way {
 	const does, checks = "if you have tested that an empty member rejoins, declare that in the Policy", `{"guard":{"rejoins_empty":"always"}}`
 	const risk = "a member that does not rejoin stays down until you cancel its rebuild"
@@ -137,7 +137,7 @@ func declareRejoining(s situation) Way {
 	return s.patchPolicy(does, `{"checks":`+checks+`}`).withRisk(s.riskForAll(risk))
 }
 
-// leaveWithoutRebuild lets a drain go on whose member cannot be rebuilt.
+// leaveWithoutRebuild offers to let a drain go on whose member cannot be rebuilt.
 func leaveWithoutRebuild(s situation) Way {
 	if s.isRebuild() {
 		return Way{}

@@ -43,7 +43,7 @@ func (in *Input) riskForAll(risk string) string {
 	return risk
 }
 
-// patchPolicy merges fields into the spec of the set's own Policy.
+// patchPolicy returns the command that merges fields into the spec of the set's own Policy.
 func (s situation) patchPolicy(does, spec string) Way {
 	name := s.Set.Spec.Policy
 	return newWay(does, s.kubectlCommand("patch", policies, name, "--type=merge", "-p", `{"spec":`+spec+`}`), s.rightTo("patch", policies, name))
@@ -59,7 +59,7 @@ func (s situation) overrideEntry(operation v1alpha1.OperationType, checks any) s
 	return string(entry)
 }
 
-// addOverride appends an entry to the Policy's spec.overrides, and keeps the others.
+// addOverride returns the command that appends an entry to the Policy's spec.overrides, and keeps the others.
 func (s situation) addOverride(does string, policy *v1alpha1.Policy, entry string) Way {
 	patch := fmt.Sprintf(`[{"op":"add","path":"/spec/overrides/-","value":%s}]`, entry)
 	if policy.Spec.Overrides == nil {

@@ -30,7 +30,7 @@ func callOff(s situation) Way {
 	return takeBack(s)
 }
 
-// takeBack undoes the edit that caused the step.
+// takeBack offers to undo the edit that caused the step.
 func takeBack(s situation) Way { return undoEdit(s).callingOff() }
 
 func undoEdit(s situation) Way {
@@ -50,7 +50,7 @@ func undoEdit(s situation) Way {
 	return Way{}
 }
 
-// scaleTo patches the workload, since the role edit lacks the subresource scale of a LiStatefulSet.
+// scaleTo offers to set the replicas. It patches the workload, since the role edit lacks the subresource scale of a LiStatefulSet.
 func (s situation) scaleTo(pods int) Way {
 	if pods == 0 || pods == int(ptr.Deref(s.Set.Spec.Replicas, 1)) || !s.pluginSupportsKind() {
 		return editSet(s)

@@ -69,7 +69,7 @@ func allowMoreSwaps(s situation) Way {
 	return s.patchSpec("if you cannot wait, let one more pod move at a time", patch).withRisk("copying more data at once puts more load on the application")
 }
 
-// giveUpPVC stops a pod whose PVC is deleted already.
+// giveUpPVC offers to delete a pod whose PVC is deleted already.
 func giveUpPVC(s situation) Way {
 	w := deletePod(s)
 	w.Does = "once the data is saved, " + w.Does
@@ -129,7 +129,7 @@ func acceptOutage(s situation) Way {
 	return w.withRisk(s.riskForAll("the application is down until the pod is back"))
 }
 
-// acceptDataLoss writes the team's consent into its Policy, or creates one.
+// acceptDataLoss offers to write the team's consent to a loss of data into its Policy, or into a new one.
 func acceptDataLoss(s situation) Way {
 	const does, checks = "accept the loss of the data", `{"guard":{"accept_data_loss":true}}`
 	const risk = "this and all later steps may lose data that is not on a PVC"

@@ -96,7 +96,7 @@ func applyResize(pod *corev1.Pod, from, to, admitted *corev1.PodSpec) bool {
 	return changed
 }
 
-// resizedContainers names those whose cpu or memory differs between the templates.
+// resizedContainers returns the names of the containers whose cpu or memory differs between the templates.
 func resizedContainers(from, to *corev1.PodSpec) []string {
 	var names []string
 	for _, list := range [][]corev1.Container{to.InitContainers, to.Containers} {

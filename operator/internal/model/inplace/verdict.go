@@ -56,7 +56,7 @@ func resizeVerdict(pod *corev1.Pod, now time.Time) Step {
 	return Step{}
 }
 
-// gracePeriod is how long a container may take to end.
+// gracePeriod returns how long a container may take to terminate.
 func gracePeriod(pod *corev1.Pod) time.Duration {
 	return time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) * time.Second
 }

@@ -48,7 +48,7 @@ func (k guarded) Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIn
 	return e
 }
 
-// RollsOut follows the update strategy and its partition.
+// RollsOut reports whether the update strategy and its partition let a new template reach the index.
 func (guarded) RollsOut(set *v1alpha1.LiStatefulSet, index int32) bool {
 	return !set.Spec.Guards.OnDelete && index >= set.Spec.Guards.Partition
 }
@@ -56,7 +56,7 @@ func (guarded) RollsOut(set *v1alpha1.LiStatefulSet, index int32) bool {
 // Creates returns false, even where the guard controller creates a Pod in the controller's place: that Pod is the workload's.
 func (guarded) Creates() bool { return false }
 
-// Step only deletes.
+// Step plans only approved deletions.
 func (guarded) Step(in statefulpod.Input) statefulpod.Plan { return statefulpod.MakeDeletes(in) }
 
 // ComesBackAt returns the workload's revision for the index, or the approved revision if the workload names none.

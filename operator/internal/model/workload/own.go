@@ -55,7 +55,7 @@ func (own) Member(_ *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIndex { re
 // RollsOut returns true for every index. Canaries and pauses are handled through the spec.
 func (own) RollsOut(*v1alpha1.LiStatefulSet, int32) bool { return true }
 
-// Creates is true.
+// Creates returns true.
 func (own) Creates() bool { return true }
 
 // Step plans to create, maintain and delete the Pod and its PVCs.

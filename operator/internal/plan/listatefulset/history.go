@@ -138,7 +138,8 @@ func referencedRevisions(in Input) map[string]bool {
 	}
 	for i := range in.StatefulPods {
 		p := &in.StatefulPods[i]
-		named[p.Spec.Revision], named[p.Status.PodRevision] = true, true
+		named[p.Spec.Revision] = true
+		named[p.Status.PodRevision] = true
 		if p.Spec.Grant != nil && p.Spec.Grant.Previous != nil {
 			named[p.Spec.Grant.Previous.Revision] = true
 		}

@@ -83,7 +83,7 @@ func (s *services) planGoverningService(set *v1alpha1.LiStatefulSet, r revisions
 	}
 }
 
-// whyNoDNSNames says why a Service gives pods with these labels no DNS names; empty when it does. Kubernetes promises them
+// whyNoDNSNames returns why a Service gives pods with these labels no DNS names, or "" if it gives them. Kubernetes promises them
 // under a headless Service only ("DNS for Services and Pods"). Without a selector, its owner writes the endpoints.
 func whyNoDNSNames(s *corev1.Service, pod map[string]string) string {
 	switch {
@@ -190,7 +190,7 @@ func clientPorts(c *v1alpha1.ClientService, t Template) []corev1.ServicePort {
 	return ports
 }
 
-// serviceIsAsWanted compares only our fields. A type, annotation or port that somebody else added is kept.
+// serviceIsAsWanted reports whether the fields that the operator applies are up to date. It ignores a type, annotation or port that somebody else added.
 func serviceIsAsWanted(have, want *corev1.Service) bool {
 	sameLabelsAndSelector := hasLabels(have.Labels, want.Labels) && maps.Equal(have.Spec.Selector, want.Spec.Selector)
 	samePublishing := have.Spec.PublishNotReadyAddresses == want.Spec.PublishNotReadyAddresses

@@ -13,7 +13,7 @@ import (
 // The rollback of a canceled rebuild reserves each old PV for its PVC's name, and lets the StatefulSet controller recreate the PVC. Kubernetes binds a
 // PV whose claimRef has that name and no UID before any other, whatever its class is (FindMatchingVolume, syncUnboundClaim).
 
-// cancelMark is the value of AnnotationAbandoned on an old PVC that must stay.
+// cancelMark returns the value of AnnotationAbandoned on an old PVC that must stay.
 func (r *rebuilder) cancelMark() string { return "canceled/" + r.spec.ID }
 
 // planRollback plans the next write of a canceled rebuild.
@@ -129,7 +129,7 @@ func (r *rebuilder) reserveOldVolume() bool {
 	return false
 }
 
-// bindUnboundPVC names the old PV in a new PVC that has none yet, so that PVC need not be deleted.
+// bindUnboundPVC plans to set the old PV as the volumeName of a new, unbound PVC, so that this PVC need not be deleted.
 func (r *rebuilder) bindUnboundPVC() bool {
 	for _, old := range r.volumesToRestore() {
 		pvc := r.pvcNamed(old.Claim)

@@ -22,7 +22,7 @@ type Volume struct {
 	Other bool
 }
 
-// OtherClaims names the Pod's PVCs that come from no volumeClaimTemplate. The Pod may be nil.
+// OtherClaims returns the names of the Pod's PVCs that come from no volumeClaimTemplate. The Pod may be nil.
 func OtherClaims(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (names []string) {
 	if pod == nil {
 		return nil
@@ -48,9 +48,9 @@ type Reach struct {
 	NodeLocal bool
 }
 
-// ReachOf says where the volumes can be used, seen from the pod's current or last node. nodes are all existing Nodes,
+// ReachOf returns where the volumes can be used, seen from the pod's current or last node. nodes are all existing Nodes,
 // or none if they may not be read. For a pod that never had a node, node is empty and nodes are the allowed ones;
-// NodeBound then says that none fits.
+// NodeBound then means that none fits.
 func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	r := Reach{NodeBound: !otherNodeCanUse(volumes, node, nodes)}
 	unread := false
