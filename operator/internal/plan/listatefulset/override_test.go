@@ -31,7 +31,7 @@ func TestAnOverrideIsShownUntilItRunsOut(t *testing.T) {
 
 	w.Now = p.LookAgain
 	w.store(Make(w.Input))
-	requireCondition(t, w.Set.Status, v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, "the override of ann ran out at 2026-01-05 13:00:00 UTC")
+	requireCondition(t, w.Set.Status, v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, "the override of ann expired at 2026-01-05 13:00:00 UTC")
 	require.Nil(t, w.Set.Status.Override)
 
 	overridden(`{"force":"db-0-dep-4","reason":"x"}`)

@@ -67,7 +67,7 @@ func TestAPodPastItsGracePeriodSaysSinceWhenAndWhatHoldsIt(t *testing.T) {
 		"node.kubernetes.io/out-of-service, if it is gone for good", condition(p, v1alpha1.ConditionTerminating).Message)
 
 	l.Pod.Status.ContainerStatuses, l.Pod.Finalizers = nil, []string{"example.com/backup"}
-	require.Contains(t, condition(Make(l.Input), v1alpha1.ConditionTerminating).Message, "finalizers example.com/backup hold it")
+	require.Contains(t, condition(Make(l.Input), v1alpha1.ConditionTerminating).Message, "finalizers example.com/backup block its deletion")
 
 	l.StatefulPod.Status, l.Pod = p.Status, nil
 	require.Nil(t, condition(Make(l.Input), v1alpha1.ConditionTerminating))
