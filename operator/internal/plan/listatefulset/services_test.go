@@ -122,7 +122,7 @@ func TestEvictionGuarded(t *testing.T) {
 	for unanswered, want := range map[v1alpha1.UnansweredMode]string{
 		"":                        "so config/guards refuses such evictions",
 		v1alpha1.UnansweredRefuse: "so config/guards refuses such evictions",
-		v1alpha1.UnansweredPDB:    "one eviction at a time while the eviction webhook is away and spec.eviction.unanswered is PDB$",
+		v1alpha1.UnansweredPDB:    "one eviction at a time while the eviction webhook is down and spec.eviction.unanswered is PDB$",
 	} {
 		t.Run("unanswered="+string(unanswered), func(t *testing.T) {
 			w := set("db", 3, "a").edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Eviction = &v1alpha1.Eviction{Unanswered: unanswered} }).settle()
@@ -266,7 +266,7 @@ func TestPDBOfAStandInOutlastsTheOperator(t *testing.T) {
 			in := set("db", 3, "a").settle().replicas(c.wanted).Input
 			in.Set.Spec.Guards = &v1alpha1.Guards{Hold: v1alpha1.HoldByOwner, Selector: c.selector}
 			in.Set.Spec.Eviction = &v1alpha1.Eviction{PDB: c.mode}
-			b := toBudgets(in).apply
+			b := planPDB(in).apply
 			require.Equal(t, "by-owner", b.Labels[v1alpha1.LabelGuard])
 			require.Equal(t, c.followsSize, b.Spec.MaxUnavailable != nil)
 			require.Equal(t, c.followsSize, b.Spec.MinAvailable == nil)
