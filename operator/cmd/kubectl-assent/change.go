@@ -21,17 +21,18 @@ import (
 
 const dryRunUsage = "let the API server check the edit, but change nothing"
 
-// editor comes with the words that go before what it says.
-func (p *plugin) editor(cmd *cobra.Command, conn connection, dryRun bool) (e change.Editor, before string) {
-	e = change.Editor{Client: conn.Client, DryRun: dryRun, Warnings: p.warnings.all, Shell: p.shell(cmd), Now: p.clock.Now()}
+// newEditor returns an Editor, and the prefix of its messages. The prefix is empty unless this is a dry run.
+func (p *plugin) newEditor(cmd *cobra.Command, conn connection, dryRun bool) (e change.Editor, prefix string) {
+	e = change.Editor{Client: conn.Client, DryRun: dryRun, Warnings: p.warnings.seenSoFar, Shell: p.userShell(cmd), Now: p.clock.Now()}
 	if dryRun {
-		e.Client, before = client.NewDryRunClient(conn.Client), "Dry run, nothing is changed. Otherwise: "
+		e.Client = client.NewDryRunClient(conn.Client)
+		prefix = "Dry run, nothing is changed. Otherwise: "
 	}
-	return e, before
+	return e, prefix
 }
 
-// edits makes a command edit the object that its argument names, and print what it did.
-func (p *plugin) edits(cmd *cobra.Command, edit func(context.Context, change.Editor, client.ObjectKey) (string, error)) *cobra.Command {
+// withEdit adds --dry-run to cmd, and makes it edit the object that its argument names and print the result.
+func (p *plugin) withEdit(cmd *cobra.Command, edit func(context.Context, change.Editor, client.ObjectKey) (string, error)) *cobra.Command {
 	dryRun := cmd.Flags().Bool("dry-run", false, dryRunUsage)
 	cmd.Args = oneSet
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -39,20 +40,20 @@ func (p *plugin) edits(cmd *cobra.Command, edit func(context.Context, change.Edi
 		if err != nil {
 			return err
 		}
-		e, before := p.editor(cmd, conn, *dryRun)
-		said, err := edit(cmd.Context(), e, client.ObjectKey{Namespace: conn.namespace, Name: args[0]})
+		e, prefix := p.newEditor(cmd, conn, *dryRun)
+		message, err := edit(cmd.Context(), e, client.ObjectKey{Namespace: conn.namespace, Name: args[0]})
 		if err == nil {
-			_, err = fmt.Fprintln(screen.Cleaned(p.out), before+said)
+			_, err = fmt.Fprintln(screen.Cleaned(p.out), prefix+message)
 		}
 		return err
 	}
 	return cmd
 }
 
-// editsSet is edits for a LiStatefulSet or a guarded workload.
-func (p *plugin) editsSet(cmd *cobra.Command, edit func(context.Context, change.Editor, *snapshot.Set) (string, error)) *cobra.Command {
-	cmd.ValidArgsFunction = firstArgument(p.names("", sets))
-	return p.edits(cmd, func(ctx context.Context, e change.Editor, key client.ObjectKey) (string, error) {
+// withSetEdit is withEdit for a LiStatefulSet or a guarded workload. It reads the set before it calls edit.
+func (p *plugin) withSetEdit(cmd *cobra.Command, edit func(context.Context, change.Editor, *snapshot.Set) (string, error)) *cobra.Command {
+	cmd.ValidArgsFunction = firstArgument(p.completeNames("", sets))
+	return p.withEdit(cmd, func(ctx context.Context, e change.Editor, key client.ObjectKey) (string, error) {
 		set, err := (&snapshot.Cluster{Client: e.Client}).Set(ctx, key.Namespace, key.Name)
 		if err != nil {
 			return "", err
@@ -61,10 +62,10 @@ func (p *plugin) editsSet(cmd *cobra.Command, edit func(context.Context, change.
 	})
 }
 
-func (p *plugin) pause() *cobra.Command {
+func (p *plugin) pauseCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "pause SET", Short: "Begin no further update or restart", Example: "  kubectl assent pause db"}
 	all := cmd.Flags().Bool("all", false, "hold back scaling and drains too")
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
+	return p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		if *all {
 			return e.Pause(ctx, set, v1alpha1.PausedAll)
 		}
@@ -72,35 +73,35 @@ func (p *plugin) pause() *cobra.Command {
 	})
 }
 
-func (p *plugin) resume() *cobra.Command {
+func (p *plugin) resumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resume [SET]", Short: "End the pause of a set. Without a set, end the suspension of Assent",
 		Example: "  kubectl assent resume db\n  kubectl assent resume",
 	}
-	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
+	p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		return e.Pause(ctx, set, "")
 	})
-	return p.alsoEndsSuspension(cmd)
+	return p.withOptionalSet(cmd)
 }
 
-func (p *plugin) restart() *cobra.Command {
+func (p *plugin) restartCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "restart SET", Short: "Restart pods, as the policy allows", Example: "  kubectl assent restart db\n  kubectl assent restart db --pod db-1"}
 	pods := cmd.Flags().StringSlice("pod", nil, "restart only these pods")
-	complete(cmd, "pod", p.names("", statefulPods))
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
+	completeFlag(cmd, "pod", p.completeNames("", statefulPods))
+	return p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		return e.Restart(ctx, set, *pods)
 	})
 }
 
-func (p *plugin) undo() *cobra.Command {
+func (p *plugin) undoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "undo SET", Short: "Call a rollout off, or go back to an earlier revision",
 		Example: "  kubectl assent undo db\n  kubectl assent undo db --to db-55c631b23c",
 	}
 	to := cmd.Flags().String("to", "", "revision to go to (default: the one before the rollout that is under way)")
 	cancel := cmd.Flags().Bool("cancel", false, "end an undo of a LiStatefulSet: spec.template counts again")
-	complete(cmd, "to", p.names("", revisions, controllerRevisions))
-	return p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
+	completeFlag(cmd, "to", p.completeNames("", revisions, controllerRevisions))
+	return p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		switch {
 		case *cancel && *to != "":
 			return "", errors.New("give either --to or --cancel")
@@ -111,7 +112,7 @@ func (p *plugin) undo() *cobra.Command {
 	})
 }
 
-func (p *plugin) override() *cobra.Command {
+func (p *plugin) overrideCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "override (SET (--check CHECK | --force OPERATION) | node/NODE) --reason TEXT", Short: "Get past a policy for a while, with your name and your reason on record",
 		Example: "  kubectl assent override db --check quorum --reason 'the disk is full'\n  kubectl assent override db --end\n" +
@@ -125,9 +126,9 @@ func (p *plugin) override() *cobra.Command {
 	f.StringVar(&o.Reason, "reason", "", "why, for those who read the log")
 	f.DurationVar(&o.For, "for", time.Hour, "how long it holds: 1m to 24h")
 	end := f.Bool("end", false, "remove the override")
-	complete(cmd, "pod", p.names("", statefulPods))
-	complete(cmd, "force", p.names("", operations))
-	p.editsSet(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
+	completeFlag(cmd, "pod", p.completeNames("", statefulPods))
+	completeFlag(cmd, "force", p.completeNames("", operations))
+	p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		switch {
 		case *end && (len(o.Checks)+len(o.Pods) > 0 || o.Force != ""):
 			return "", errors.New("--end removes the whole override; leave --check, --force and --pod out")
@@ -136,12 +137,12 @@ func (p *plugin) override() *cobra.Command {
 		}
 		return e.Override(ctx, set, o)
 	})
-	return p.alsoFreesNodes(cmd, &o.Reason)
+	return p.withNodeArgument(cmd, &o.Reason)
 }
 
-// alsoFreesNodes lets override take node/NAME in place of a set.
-func (p *plugin) alsoFreesNodes(cmd *cobra.Command, reason *string) *cobra.Command {
-	ofSet := cmd.RunE
+// withNodeArgument lets the override command accept node/NAME in place of a set.
+func (p *plugin) withNodeArgument(cmd *cobra.Command, reason *string) *cobra.Command {
+	runForSet := cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 && strings.HasPrefix(args[0], "node/") {
 			return nil
@@ -152,7 +153,7 @@ func (p *plugin) alsoFreesNodes(cmd *cobra.Command, reason *string) *cobra.Comma
 		name, isNode := strings.CutPrefix(args[0], "node/")
 		switch {
 		case !isNode:
-			return ofSet(cmd, args)
+			return runForSet(cmd, args)
 		case len(validation.IsDNS1123Subdomain(name)) > 0:
 			return fmt.Errorf("%.80q is no name of a node; see: kubectl get nodes", name)
 		case slices.ContainsFunc([]string{"check", "force", "pod", "for", "end"}, cmd.Flags().Changed):
@@ -162,14 +163,14 @@ func (p *plugin) alsoFreesNodes(cmd *cobra.Command, reason *string) *cobra.Comma
 		if err != nil {
 			return err
 		}
-		e, before := p.editor(cmd, conn, cmd.Flag("dry-run").Value.String() == "true")
-		p.warnings.to = io.Discard // they only say that the pods go unasked
-		said, err := e.FreeNode(cmd.Context(), name, *reason)
-		if said == "" {
+		e, prefix := p.newEditor(cmd, conn, cmd.Flag("dry-run").Value.String() == "true")
+		p.warnings.to = io.Discard // the warnings only repeat that the pods are deleted without approval
+		message, err := e.FreeNode(cmd.Context(), name, *reason)
+		if message == "" {
 			return err
 		}
-		_, unsaid := fmt.Fprintln(screen.Cleaned(p.out), before+said)
-		return errors.Join(err, unsaid)
+		_, printErr := fmt.Fprintln(screen.Cleaned(p.out), prefix+message)
+		return errors.Join(err, printErr)
 	}
 	return cmd
 }

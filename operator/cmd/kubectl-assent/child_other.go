@@ -4,5 +4,5 @@ package main
 
 import "os/exec"
 
-// runAsChild runs a program. Only Linux can end it if this process is killed.
+// runAsChild runs a command. Only Linux can kill it when this process is killed.
 func runAsChild(c *exec.Cmd) error { return c.Run() }

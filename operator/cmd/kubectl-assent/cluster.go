@@ -25,29 +25,29 @@ import (
 
 const systemNamespace = "assent-system"
 
-// cluster is where kubectl's usual flags point.
+// cluster holds the flags that select the cluster and the ACM.
 type cluster struct {
 	kubeconfig     string
 	overrides      clientcmd.ConfigOverrides
 	requestTimeout time.Duration
 	acm            inspect.Options
-	warnings       warnings
+	warnings       warningLog
 }
 
-func (p *plugin) clusterFlags(root *cobra.Command) {
+func (p *plugin) addClusterFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.StringVar(&p.kubeconfig, "kubeconfig", "", "kubeconfig file (default: as kubectl)")
 	f.StringVar(&p.overrides.CurrentContext, "context", "", "context of the kubeconfig (default: its current one)")
 	f.StringVarP(&p.overrides.Context.Namespace, "namespace", "n", "", "namespace (default: the context's)")
 	f.StringVar(&p.overrides.AuthInfo.Impersonate, "as", "", "user to impersonate")
 	f.DurationVar(&p.requestTimeout, "request-timeout", time.Minute, "how long to wait for one answer of the API server; 0: for ever")
-	complete(root, "kubeconfig", files)
-	complete(root, "context", p.contexts)
-	complete(root, "namespace", p.names("", namespaces))
+	completeFlag(root, "kubeconfig", completeFiles)
+	completeFlag(root, "context", p.completeContexts)
+	completeFlag(root, "namespace", p.completeNames("", namespaces))
 }
 
-// acmFlags are for the commands that ask the ACM.
-func (c *cluster) acmFlags(cmd *cobra.Command) {
+// addACMFlags adds the flags of a command that calls the ACM.
+func (c *cluster) addACMFlags(cmd *cobra.Command) {
 	f, o := cmd.Flags(), &c.acm
 	f.StringVar(&o.Address, "acm", "", "HOST:PORT of the ACM (default: $ASSENT_ACM, else a port-forward to one of its pods, else through the operator)")
 	f.StringVar(&o.Namespace, "acm-namespace", systemNamespace, "namespace of the ACM's pods")
@@ -58,17 +58,17 @@ func (c *cluster) acmFlags(cmd *cobra.Command) {
 	f.StringVar(&o.TLS.CA, "tls-ca", "", "file with the CAs that sign the ACM's certificate")
 	f.StringVar(&o.ServerName, "tls-server-name", "", "name in the ACM's certificate (default: the host of --acm, else assent-acm.NAMESPACE.svc)")
 	for _, name := range []string{"tls-cert", "tls-key", "tls-ca"} {
-		complete(cmd, name, files)
+		completeFlag(cmd, name, completeFiles)
 	}
 }
 
-func (c *cluster) loaded() clientcmd.ClientConfig {
+func (c *cluster) loadKubeconfig() clientcmd.ClientConfig {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = c.kubeconfig
 	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &c.overrides)
 }
 
-// connection is a client and the namespace that the user means.
+// connection is a client, and the namespace from -n or the kubeconfig.
 type connection struct {
 	client.Client
 	config    *rest.Config
@@ -76,7 +76,7 @@ type connection struct {
 }
 
 func (c *cluster) connect() (connection, error) {
-	kubeconfig := c.loaded()
+	kubeconfig := c.loadKubeconfig()
 	config, err := kubeconfig.ClientConfig()
 	if err != nil {
 		return connection{}, fmt.Errorf("reading the kubeconfig (--kubeconfig, --context): %w", err)
@@ -86,13 +86,14 @@ func (c *cluster) connect() (connection, error) {
 		return connection{}, fmt.Errorf("reading the kubeconfig's namespace: %w", err)
 	}
 	config.QPS = -1 // the API server limits the rate itself
-	config.WarningHandler, config.Timeout = &c.warnings, c.requestTimeout
+	config.WarningHandler = &c.warnings
+	config.Timeout = c.requestTimeout
 	scheme := runtime.NewScheme()
 	if err := errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)); err != nil {
 		return connection{}, err
 	}
-	made, err := client.New(config, client.Options{Scheme: scheme})
-	return connection{made, config, namespace}, err
+	apiClient, err := client.New(config, client.Options{Scheme: scheme})
+	return connection{apiClient, config, namespace}, err
 }
 
 func (c *cluster) openACM(conn connection) (*inspect.Client, error) {
@@ -105,11 +106,12 @@ func (c *cluster) openACM(conn connection) (*inspect.Client, error) {
 	return inspect.Open(o, conn.config, conn.Client)
 }
 
-// shell repeats the user's flags, so that a copied command cannot reach another cluster.
-func (c *cluster) shell(cmd *cobra.Command) cause.Shell {
+// userShell returns a Shell that repeats the user's flags in suggested commands, so that a copied command cannot reach another cluster.
+func (c *cluster) userShell(cmd *cobra.Command) cause.Shell {
 	s := cause.Shell{SystemNamespace: c.acm.Namespace}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		switch flag := "--" + f.Name + "=" + f.Value.String(); f.Name {
+		flag := "--" + f.Name + "=" + f.Value.String()
+		switch f.Name {
 		case "kubeconfig", "context", "as":
 			s.ClusterFlags = append(s.ClusterFlags, flag)
 		case "acm", "acm-namespace", "acm-cluster", "tls-cert", "tls-key", "tls-ca", "tls-server-name":
@@ -119,15 +121,15 @@ func (c *cluster) shell(cmd *cobra.Command) cause.Shell {
 	return s
 }
 
-// warnings prints each warning of the API server once, and keeps it.
-type warnings struct {
+// warningLog prints each warning of the API server once, and stores it.
+type warningLog struct {
 	to   io.Writer
 	mu   sync.Mutex
 	seen []string
 }
 
-// HandleWarningHeader is called by client-go.
-func (w *warnings) HandleWarningHeader(_ int, _, text string) {
+// HandleWarningHeader prints and stores a new warning. client-go calls it.
+func (w *warningLog) HandleWarningHeader(_ int, _, text string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if text != "" && !slices.Contains(w.seen, text) {
@@ -136,7 +138,7 @@ func (w *warnings) HandleWarningHeader(_ int, _, text string) {
 	}
 }
 
-func (w *warnings) all() []string {
+func (w *warningLog) seenSoFar() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.seen)

@@ -14,32 +14,32 @@ import (
 	"assent.dev/assent/operator/internal/plugin/screen"
 )
 
-// completer is the name under which kubectl asks a plugin for completions (pluginCompletion in k8s.io/kubectl/pkg/cmd/plugin).
+// completer is the name under which kubectl runs a plugin for completions (pluginCompletion in k8s.io/kubectl/pkg/cmd/plugin).
 const completer = "kubectl_complete-assent"
 
-// plugin is one run of the program.
+// plugin holds the state of one run of the binary.
 type plugin struct {
 	in       io.Reader
 	out, err io.Writer
 	clock    clock.Clock
 	newID    func() string
 	cluster
-	// exitCode of a command that has not failed.
+	// exitCode is used if the command returns no error.
 	exitCode int
 }
 
-// run returns the exit code.
+// run executes the command line, and returns the exit code.
 func run(ctx context.Context, args []string, p *plugin) int {
 	p.err = screen.Cleaned(p.err)
 	p.cluster.warnings.to = p.err
-	root := p.command()
+	root := p.rootCommand()
 	root.SetIn(p.in)
 	root.SetOut(p.out)
 	root.SetErr(p.err)
 	root.SetArgs(args[1:])
 	if strings.TrimSuffix(filepath.Base(args[0]), ".exe") == completer {
 		root.SetArgs(append([]string{cobra.ShellCompRequestCmd}, args[1:]...))
-		root.SetErr(io.Discard) // kubectl passes it on, into the line that is being typed
+		root.SetErr(io.Discard) // kubectl would print it into the line that is being typed
 	}
 	if root.ExecuteContext(ctx) != nil {
 		return 1
@@ -47,19 +47,19 @@ func run(ctx context.Context, args []string, p *plugin) int {
 	return p.exitCode
 }
 
-func (p *plugin) command() *cobra.Command {
+func (p *plugin) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use: "kubectl-assent", Short: "Work with the stateful applications that Assent protects", SilenceUsage: true,
 		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl assent"},
 	}
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	p.clusterFlags(root)
+	p.addClusterFlags(root)
 	for _, group := range []struct {
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Look (exit code 0: nothing waits, 1: error, 2: something waits, 3: a person has to act):", []*cobra.Command{p.scan(), p.status(), p.why(), p.preview(), p.record()}},
-		{"Change:", []*cobra.Command{p.guard(), p.pause(), p.suspend(), p.resume(), p.restart(), p.rebuild(), p.undo(), p.override(), p.maintain(), p.takeOver(), p.giveBack()}},
+		{"Look (exit code 0: nothing waits, 1: error, 2: something waits, 3: a person has to act):", []*cobra.Command{p.scanCommand(), p.statusCommand(), p.whyCommand(), p.previewCommand(), p.recordCommand()}},
+		{"Change:", []*cobra.Command{p.guardCommand(), p.pauseCommand(), p.suspendCommand(), p.resumeCommand(), p.restartCommand(), p.rebuildCommand(), p.undoCommand(), p.overrideCommand(), p.maintainCommand(), p.takeOverCommand(), p.giveBackCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
 		for _, cmd := range group.commands {
@@ -71,7 +71,7 @@ func (p *plugin) command() *cobra.Command {
 	return root
 }
 
-// oneSet accepts the name of a set.
+// oneSet validates that the only argument is the name of a set.
 func oneSet(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || len(validation.IsDNS1123Label(args[0])) > 0 {
 		return fmt.Errorf("want the name of one set, without its kind, as in: %s db; got %.80q", cmd.CommandPath(), args)
@@ -79,7 +79,7 @@ func oneSet(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// oneArgument says what the argument is when it is missing.
+// oneArgument requires exactly one argument. Its error describes that argument with what, and quotes the command's first example.
 func oneArgument(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 {

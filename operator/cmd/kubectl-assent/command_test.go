@@ -104,6 +104,6 @@ func TestTheManualNamesEveryCommandAndFlag(t *testing.T) {
 			visit(below)
 		}
 	}
-	visit((&plugin{}).command())
+	visit((&plugin{}).rootCommand())
 	require.Empty(t, missing)
 }

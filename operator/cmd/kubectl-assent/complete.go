@@ -18,7 +18,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Kinds whose names are offered.
+// The kinds whose names the shell completes.
 var (
 	sets                = v1alpha1.GroupVersion.WithKind("LiStatefulSetList")
 	statefulPods        = v1alpha1.GroupVersion.WithKind("StatefulPodList")
@@ -33,16 +33,18 @@ var (
 // completionTimeout is how long a shell may hang on one request.
 const completionTimeout = 5 * time.Second
 
-func complete(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
+func completeFlag(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, f); err != nil {
 		panic(err) // a misspelled flag fails every run
 	}
 }
 
-func files(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+// completeFiles leaves the completion of file names to the shell.
+func completeFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return nil, cobra.ShellCompDirectiveDefault
 }
 
+// firstArgument restricts a completion to the first argument.
 func firstArgument(f cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -52,28 +54,30 @@ func firstArgument(f cobra.CompletionFunc) cobra.CompletionFunc {
 	}
 }
 
-func matching(names []string, typed string) ([]string, cobra.ShellCompDirective) {
+// completeFrom returns the names that start with what was typed, sorted and without duplicates.
+func completeFrom(names []string, typed string) ([]string, cobra.ShellCompDirective) {
 	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !strings.HasPrefix(name, typed) }), cobra.ShellCompDirectiveNoFileComp
+	matches := slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !strings.HasPrefix(name, typed) })
+	return matches, cobra.ShellCompDirectiveNoFileComp
 }
 
-// offer completes from the cluster. What cannot be read offers nothing: an error would land in the line that is being typed.
-func (p *plugin) offer(find func(ctx context.Context, conn connection, args []string) []string) cobra.CompletionFunc {
+// completeFromCluster completes with the names that find returns. It ignores errors, which would land in the line that is being typed.
+func (p *plugin) completeFromCluster(find func(ctx context.Context, conn connection, args []string) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if !cmd.Flags().Changed("request-timeout") {
 			p.requestTimeout = completionTimeout
 		}
 		conn, err := p.connect()
 		if err != nil {
-			return matching(nil, typed)
+			return completeFrom(nil, typed)
 		}
-		return matching(find(cmd.Context(), conn, args), typed)
+		return completeFrom(find(cmd.Context(), conn, args), typed)
 	}
 }
 
-// names offers objects of these kinds. After a set's name it offers those of that set only.
-func (p *plugin) names(prefix string, kinds ...schema.GroupVersionKind) cobra.CompletionFunc {
-	return p.offer(func(ctx context.Context, conn connection, args []string) (names []string) {
+// completeNames completes the names of objects of these kinds. After a set's name, it completes only the objects of that set.
+func (p *plugin) completeNames(prefix string, kinds ...schema.GroupVersionKind) cobra.CompletionFunc {
+	return p.completeFromCluster(func(ctx context.Context, conn connection, args []string) (names []string) {
 		for _, kind := range kinds {
 			list := &metav1.PartialObjectMetadataList{}
 			list.SetGroupVersionKind(kind)
@@ -82,8 +86,7 @@ func (p *plugin) names(prefix string, kinds ...schema.GroupVersionKind) cobra.Co
 			}
 			for i := range list.Items {
 				o := &list.Items[i]
-				owner := metav1.GetControllerOf(o)
-				if len(args) == 0 || kind == namespaces || o.Labels[v1alpha1.LabelSet] == args[0] || owner != nil && owner.Name == args[0] {
+				if len(args) == 0 || kind == namespaces || belongsToSet(o, args[0]) {
 					names = append(names, prefix+o.Name)
 				}
 			}
@@ -92,24 +95,35 @@ func (p *plugin) names(prefix string, kinds ...schema.GroupVersionKind) cobra.Co
 	})
 }
 
-// subjects are what why explains.
-func (p *plugin) subjects(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	prefix, _, _ := strings.Cut(typed, "/")
-	kind, known := map[string]schema.GroupVersionKind{"pod": statefulPods, "op": operations, "operation": operations, "set": sets, "node": nodes}[prefix]
-	if known && prefix != typed {
-		return p.names(prefix+"/", kind)(cmd, args, typed)
+// belongsToSet reports whether the object has the set's label, or a controller of the set's name.
+func belongsToSet(o metav1.Object, set string) bool {
+	if o.GetLabels()[v1alpha1.LabelSet] == set {
+		return true
 	}
-	return p.names("", statefulPods, operations, sets, nodes)(cmd, args, typed)
+	owner := metav1.GetControllerOf(o)
+	return owner != nil && owner.Name == set
 }
 
-func (p *plugin) nodesAndZones(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return p.offer(func(ctx context.Context, conn connection, _ []string) (names []string) {
+// completeSubjects completes the argument of why: a pod, an Operation, a set or a node, with or without its kind.
+func (p *plugin) completeSubjects(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	prefix, _, _ := strings.Cut(typed, "/")
+	kindByPrefix := map[string]schema.GroupVersionKind{"pod": statefulPods, "op": operations, "operation": operations, "set": sets, "node": nodes}
+	kind, known := kindByPrefix[prefix]
+	if known && prefix != typed {
+		return p.completeNames(prefix+"/", kind)(cmd, args, typed)
+	}
+	return p.completeNames("", statefulPods, operations, sets, nodes)(cmd, args, typed)
+}
+
+func (p *plugin) completeNodesAndZones(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	return p.completeFromCluster(func(ctx context.Context, conn connection, _ []string) (names []string) {
 		zones, err := (&snapshot.Cluster{Client: conn}).Zones(ctx)
 		if err != nil {
 			return nil
 		}
 		for node, zone := range zones {
-			if names = append(names, node); zone != "" {
+			names = append(names, node)
+			if zone != "" {
 				names = append(names, "zone="+zone)
 			}
 		}
@@ -117,10 +131,11 @@ func (p *plugin) nodesAndZones(cmd *cobra.Command, args []string, typed string) 
 	})(cmd, args, typed)
 }
 
-// policies are those that the namespace's sets use. No call lists those of an ACM.
-func (p *plugin) policies(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return p.offer(func(ctx context.Context, conn connection, _ []string) []string {
-		names, list := []string{"default"}, &v1alpha1.LiStatefulSetList{}
+// completePolicies completes the policies that the namespace's sets use. The ACM has no call that lists its policies.
+func (p *plugin) completePolicies(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	return p.completeFromCluster(func(ctx context.Context, conn connection, _ []string) []string {
+		names := []string{"default"}
+		list := &v1alpha1.LiStatefulSetList{}
 		if conn.List(ctx, list, client.InNamespace(conn.namespace)) == nil {
 			for i := range list.Items {
 				names = append(names, list.Items[i].Spec.Policy)
@@ -130,10 +145,10 @@ func (p *plugin) policies(cmd *cobra.Command, args []string, typed string) ([]st
 	})(cmd, args, typed)
 }
 
-func (p *plugin) contexts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-	config, err := p.loaded().RawConfig()
+func (p *plugin) completeContexts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+	config, err := p.loadKubeconfig().RawConfig()
 	if err != nil {
-		return matching(nil, typed)
+		return completeFrom(nil, typed)
 	}
-	return matching(slices.Collect(maps.Keys(config.Contexts)), typed)
+	return completeFrom(slices.Collect(maps.Keys(config.Contexts)), typed)
 }

@@ -4,5 +4,5 @@ package main
 
 import "os"
 
-// enableEscapeSequences reports whether the terminal takes escape sequences. Only Windows has to be asked for them.
+// enableEscapeSequences reports whether the terminal supports escape sequences. Only on Windows do they have to be enabled.
 func enableEscapeSequences(*os.File) bool { return true }

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// enableEscapeSequences reports whether the terminal takes escape sequences. A Windows console prints them as text
-// unless a program asks for them: see ENABLE_VIRTUAL_TERMINAL_PROCESSING in the documentation of SetConsoleMode.
+// enableEscapeSequences reports whether the terminal supports escape sequences. A Windows console prints them as text unless a process enables
+// them: see ENABLE_VIRTUAL_TERMINAL_PROCESSING in the documentation of SetConsoleMode.
 func enableEscapeSequences(terminal *os.File) bool {
 	console := windows.Handle(terminal.Fd())
 	var mode uint32

@@ -20,39 +20,39 @@ import (
 	"assent.dev/assent/operator/internal/plugin/change"
 )
 
-// filenames are -f and -R. They mean what they mean to kubectl apply (FilenameParam in k8s.io/cli-runtime).
+// filenames holds the flags -f and -R. They work as in kubectl apply (FilenameParam in k8s.io/cli-runtime).
 type filenames struct {
 	names     []string
 	recursive bool
 }
 
-func (f *filenames) flags(cmd *cobra.Command, usage string) {
+func (f *filenames) addFlags(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringSliceVarP(&f.names, "filename", "f", nil, usage)
 	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "read the folders within a folder too")
-	complete(cmd, "filename", files)
+	completeFlag(cmd, "filename", completeFiles)
 }
 
-// manifests reads the sets of all files, in order.
-func (f filenames) manifests(ctx context.Context, stdin io.Reader) ([]*unstructured.Unstructured, error) {
+// readSets returns the StatefulSets and LiStatefulSets of all files, in order. It fails if there are none.
+func (f filenames) readSets(ctx context.Context, stdin io.Reader) ([]*unstructured.Unstructured, error) {
 	if len(f.names) == 0 {
 		return nil, errors.New("-f: name a file, or - for standard input")
 	}
-	all, err := f.objects(ctx, stdin, change.SetKinds)
+	all, err := f.readObjects(ctx, stdin, change.SetKinds)
 	if err == nil && len(all) == 0 {
 		return nil, fmt.Errorf("-f %s: has no StatefulSet and no LiStatefulSet", strings.Join(f.names, ","))
 	}
 	return all, err
 }
 
-// objects reads those of some kinds from all files, in order.
-func (f filenames) objects(ctx context.Context, stdin io.Reader, kinds []schema.GroupVersionKind) (all []*unstructured.Unstructured, err error) {
+// readObjects returns the objects of the given kinds from all files, in order.
+func (f filenames) readObjects(ctx context.Context, stdin io.Reader, kinds []schema.GroupVersionKind) (all []*unstructured.Unstructured, err error) {
 	for _, name := range f.names {
-		files, err := f.expand(name)
+		files, err := f.expandName(name)
 		if err != nil {
 			return nil, fmt.Errorf("-f %s: %w", name, err)
 		}
 		for _, file := range files {
-			sets, err := manifestsOf(ctx, file, stdin, kinds)
+			sets, err := readManifests(ctx, file, stdin, kinds)
 			if err != nil {
 				return nil, fmt.Errorf("-f %s: %w", file, err)
 			}
@@ -62,15 +62,16 @@ func (f filenames) objects(ctx context.Context, stdin io.Reader, kinds []schema.
 	return all, nil
 }
 
-// expand gives the files of a folder or a pattern. Any other name stands for itself.
-func (f filenames) expand(name string) (files []string, err error) {
+// expandName returns the files of a folder or a glob pattern. It returns any other name unchanged.
+func (f filenames) expandName(name string) (files []string, err error) {
 	paths := []string{name}
 	if name == "-" || isURL(name) {
 		return paths, nil
 	}
-	if _, missing := os.Stat(name); missing != nil {
-		if paths, err = filepath.Glob(name); err != nil || len(paths) == 0 {
-			return nil, missing
+	if _, statErr := os.Stat(name); statErr != nil {
+		paths, err = filepath.Glob(name)
+		if err != nil || len(paths) == 0 {
+			return nil, statErr
 		}
 	}
 	for _, top := range paths {
@@ -92,12 +93,12 @@ func isURL(name string) bool {
 	return strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://")
 }
 
-func manifestsOf(ctx context.Context, name string, stdin io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
+func readManifests(ctx context.Context, name string, stdin io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
 	switch {
 	case name == "-":
 		return change.Manifests(stdin, kinds)
 	case isURL(name):
-		return manifestsAt(ctx, name, kinds)
+		return downloadManifests(ctx, name, kinds)
 	}
 	file, err := os.Open(name)
 	if err != nil {
@@ -107,7 +108,7 @@ func manifestsOf(ctx context.Context, name string, stdin io.Reader, kinds []sche
 	return change.Manifests(file, kinds)
 }
 
-func manifestsAt(ctx context.Context, url string, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
+func downloadManifests(ctx context.Context, url string, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func manifestsAt(ctx context.Context, url string, kinds []schema.GroupVersionKin
 	return change.Manifests(response.Body, kinds)
 }
 
-// lastOfEach drops a manifest if a later one is for the same set: kubectl apply leaves what the later one says.
+// lastOfEach drops a manifest if a later one is for the same object, since the later one wins in kubectl apply.
 func lastOfEach(all []*unstructured.Unstructured, namespace string) []*unstructured.Unstructured {
 	key := func(m *unstructured.Unstructured) [3]string {
 		return [3]string{m.GetKind(), cmp.Or(m.GetNamespace(), namespace), m.GetName()}

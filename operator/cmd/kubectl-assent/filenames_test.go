@@ -47,7 +47,7 @@ func TestFilenames(t *testing.T) {
 		{names: "chart none", refused: "-f none: stat none: no such file"},
 		{names: "chart bad", refused: "-f bad/x.yaml: document 1"},
 	} {
-		all, err := filenames{strings.Fields(c.names), c.recursive}.manifests(t.Context(), strings.NewReader(set("piped")))
+		all, err := filenames{strings.Fields(c.names), c.recursive}.readSets(t.Context(), strings.NewReader(set("piped")))
 		if c.refused != "" {
 			require.ErrorContains(t, err, c.refused)
 			continue

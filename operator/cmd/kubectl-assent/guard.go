@@ -21,19 +21,19 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// guarding is one run of guard.
-type guarding struct {
+// guardRun holds the flags and the connection of one run of the guard command.
+type guardRun struct {
 	*plugin
 	policy, application string
 	off, print, dryRun  bool
 	observe             bool
-	all, everywhere     bool
+	all, allNamespaces  bool
 	wait                time.Duration
 	conn                connection
 }
 
-func (p *plugin) guard() *cobra.Command {
-	g := &guarding{plugin: p}
+func (p *plugin) guardCommand() *cobra.Command {
+	g := &guardRun{plugin: p}
 	cmd := &cobra.Command{
 		Use: "guard (NAME... | --all | -A)", Short: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart",
 		Long: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart.\n" +
@@ -42,9 +42,9 @@ func (p *plugin) guard() *cobra.Command {
 			"With neither of the two, it enforces the applications of the trial whose members the ACM sees.",
 		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --observe\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off\n" +
 			"  kubectl assent guard -A --observe\n  kubectl assent guard -A\n  kubectl assent guard -A --off",
-		Args: g.check, RunE: g.run,
+		Args: g.validateArgs, RunE: g.run,
 		ValidArgsFunction: func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-			return p.names("", statefulSets)(cmd, nil, typed)
+			return p.completeNames("", statefulSets)(cmd, nil, typed)
 		},
 	}
 	f := cmd.Flags()
@@ -52,18 +52,18 @@ func (p *plugin) guard() *cobra.Command {
 	f.StringVar(&g.application, "application", "", "name shared by sets that have one policy and one cap (default: as scan says; with --policy the set's)")
 	f.BoolVar(&g.observe, "observe", false, "start a trial: a new Policy in mode Observe holds nothing, and records what it would hold")
 	f.BoolVar(&g.all, "all", false, "start, enforce or end a trial for all replicated applications of the namespace")
-	f.BoolVarP(&g.everywhere, "all-namespaces", "A", false, "the same as --all, for all namespaces")
+	f.BoolVarP(&g.allNamespaces, "all-namespaces", "A", false, "the same as --all, for all namespaces")
 	f.BoolVar(&g.off, "off", false, "end the guard; with -A or --all, end the trial")
 	f.BoolVar(&g.print, "print", false, "print Policies as YAML, or with --policy the labels, and change nothing")
 	f.BoolVar(&g.dryRun, "dry-run", false, dryRunUsage)
 	f.DurationVar(&g.wait, "wait", 20*time.Second, "how long to wait for the first facts; 0: leave them out")
-	p.acmFlags(cmd)
-	complete(cmd, "policy", p.policies)
+	p.addACMFlags(cmd)
+	completeFlag(cmd, "policy", p.completePolicies)
 	return cmd
 }
 
-func (g *guarding) check(cmd *cobra.Command, names []string) error {
-	many := g.all || g.everywhere
+func (g *guardRun) validateArgs(cmd *cobra.Command, names []string) error {
+	many := g.all || g.allNamespaces
 	badName := slices.ContainsFunc(names, func(name string) bool { return len(validation.IsDNS1123Label(name)) > 0 })
 	switch {
 	case many && len(names) > 0:
@@ -82,73 +82,76 @@ func (g *guarding) check(cmd *cobra.Command, names []string) error {
 	return change.CheckApplication(g.application)
 }
 
-func (g *guarding) run(cmd *cobra.Command, names []string) (err error) {
-	if g.conn, err = g.connect(); err != nil {
+func (g *guardRun) run(cmd *cobra.Command, names []string) (err error) {
+	g.conn, err = g.connect()
+	if err != nil {
 		return err
 	}
-	if g.all || g.everywhere {
+	if g.all || g.allNamespaces {
 		return g.runTrial(cmd)
 	}
 	ctx := cmd.Context()
-	e, before := g.editor(cmd, g.conn, g.dryRun)
+	e, prefix := g.newEditor(cmd, g.conn, g.dryRun)
 	if g.off {
-		return g.unguard(ctx, e, before, names)
+		return g.unguardSets(ctx, e, prefix, names)
 	}
-	applications, systems, err := g.chosen(cmd, names)
+	applications, systems, err := g.chooseApplications(cmd, names)
 	if err != nil {
 		return err
 	}
 	if g.print {
-		return g.printAll(ctx, applications)
+		return g.printManifests(ctx, applications)
 	}
 	for i := range applications {
 		a := &applications[i]
-		said, err := g.guardOne(ctx, e, a)
+		message, err := g.guardApplication(ctx, e, a)
 		if err != nil {
 			return err
 		}
-		if trial := a.Trial(g.shell(cmd).Kubectl); trial != "" {
-			said += "\n" + trial
+		if trial := a.TrialNote(g.userShell(cmd).Kubectl); trial != "" {
+			message += "\n" + trial
 		}
 		if a.System == "" && g.policy == "" && !a.Plan.Done {
-			said += "\nNo system is recognized, so the policy looks at pods only. --policy names another"
+			message += "\nNo system is recognized, so the policy looks at pods only. --policy names another"
 		}
-		if _, err := fmt.Fprint(screen.Cleaned(g.out), before, said, "\n", screen.Access(a, screen.Style{})); err != nil {
+		if _, err := fmt.Fprint(screen.Cleaned(g.out), prefix, message, "\n", screen.Access(a, screen.Style{})); err != nil {
 			return err
 		}
 	}
 	if g.dryRun || g.wait == 0 {
 		return nil
 	}
-	return g.firstFacts(cmd, applications, systems)
+	return g.printFirstFacts(cmd, applications, systems)
 }
 
-// guardOne carries out the application's plan, or enforces its trial.
-func (g *guarding) guardOne(ctx context.Context, e change.Editor, a *scan.Application) (string, error) {
+// guardApplication carries out the application's plan. If the application is in a trial already, it enforces the trial.
+func (g *guardRun) guardApplication(ctx context.Context, e change.Editor, a *scan.Application) (string, error) {
 	if !a.Plan.Done || g.observe {
 		return e.GuardScanned(ctx, a)
 	}
-	said, switched, err := e.EnforceNamed(ctx, client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy})
+	message, switched, err := e.EnforceNamed(ctx, client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy})
 	switch {
 	case err != nil:
 		return "", err
-	case said == "":
+	case message == "":
 		return e.GuardScanned(ctx, a)
 	case switched:
 		sets := a.Names()
 		if a.Plan.Group != "" {
 			sets = []string{a.Plan.Group}
 		}
-		g.await(ctx, "the operator does not hold the pods", func(ctx context.Context) (bool, error) { return e.IsEnforced(ctx, a.Namespace, sets) })
+		g.waitOrWarn(ctx, "the operator does not hold the pods", func(ctx context.Context) (bool, error) {
+			return e.IsEnforced(ctx, a.Namespace, sets)
+		})
 	}
-	return said, nil
+	return message, nil
 }
 
-func (g *guarding) unguard(ctx context.Context, e change.Editor, before string, names []string) error {
+func (g *guardRun) unguardSets(ctx context.Context, e change.Editor, prefix string, names []string) error {
 	for _, name := range names {
-		said, err := e.Unguard(ctx, client.ObjectKey{Namespace: g.conn.namespace, Name: name})
+		message, err := e.Unguard(ctx, client.ObjectKey{Namespace: g.conn.namespace, Name: name})
 		if err == nil {
-			_, err = fmt.Fprintln(screen.Cleaned(g.out), before+said)
+			_, err = fmt.Fprintln(screen.Cleaned(g.out), prefix+message)
 		}
 		if err != nil {
 			return err
@@ -157,24 +160,27 @@ func (g *guarding) unguard(ctx context.Context, e change.Editor, before string, 
 	return nil
 }
 
-// chosen are the applications of the named sets. With --policy they are those sets alone.
-func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Application, scan.Systems, error) {
-	wish := scan.Wish{Sets: names, Policy: g.policy, Application: g.application, Observe: g.observe}
-	made, systems, err := g.scanned(cmd, filenames{}, false, wish)
+// chooseApplications returns the applications of the named sets, or an error if one cannot be guarded. With --policy, the applications have
+// only the named sets.
+func (g *guardRun) chooseApplications(cmd *cobra.Command, names []string) ([]scan.Application, scan.Systems, error) {
+	request := scan.Request{Sets: names, Policy: g.policy, Application: g.application, Observe: g.observe}
+	scanned, systems, err := g.runScan(cmd, filenames{}, false, request)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, name := range names {
-		if !slices.ContainsFunc(made.Applications, func(a scan.Application) bool { return slices.Contains(a.Names(), name) }) {
+		if !slices.ContainsFunc(scanned.Applications, func(a scan.Application) bool { return slices.Contains(a.Names(), name) }) {
 			return nil, nil, fmt.Errorf("namespace %s has no StatefulSet %s, and no other pods with PVCs under that name; see: %s",
-				g.conn.namespace, name, g.shell(cmd).Kubectl(g.conn.namespace, "assent", "scan"))
+				g.conn.namespace, name, g.userShell(cmd).Kubectl(g.conn.namespace, "assent", "scan"))
 		}
 	}
-	if made.NotInstalled && !g.print {
+	if scanned.NotInstalled && !g.print {
 		return nil, nil, errors.New("this cluster has no LiStatefulSet CRD, so a label would have no effect; install Assent (docs/install.md), or add --print")
 	}
-	for i := range made.Applications {
-		switch a, first := &made.Applications[i], &made.Applications[0]; {
+	for i := range scanned.Applications {
+		a := &scanned.Applications[i]
+		first := &scanned.Applications[0]
+		switch {
 		case a.Plan.Problem != "":
 			return nil, nil, errors.New(strings.TrimSuffix(a.Name+": "+a.Plan.Problem+": "+a.Plan.Instead, ": "))
 		case g.application != "" && a.Plan.Policy != first.Plan.Policy:
@@ -182,11 +188,11 @@ func (g *guarding) chosen(cmd *cobra.Command, names []string) ([]scan.Applicatio
 				first.Sets[0].Name, first.Plan.Policy, a.Sets[0].Name, a.Plan.Policy)
 		}
 	}
-	return made.Applications, systems, nil
+	return scanned.Applications, systems, nil
 }
 
-// printAll keeps the standard output for YAML.
-func (g *guarding) printAll(ctx context.Context, applications []scan.Application) error {
+// printManifests prints the applications' YAML to standard output, and all notes to standard error.
+func (g *guardRun) printManifests(ctx context.Context, applications []scan.Application) error {
 	if g.policy == "" {
 		policies, err := snapshot.Policies(ctx, g.conn, g.conn.namespace)
 		if err != nil {
@@ -205,7 +211,7 @@ func (g *guarding) printAll(ctx context.Context, applications []scan.Application
 			fmt.Fprintf(g.err, "%s has policy %s already, so there is nothing to print\n", a.Name, a.Plan.Policy)
 		}
 		if p := a.Plan.Create; p != nil && !p.Spec.Holds.Has(v1alpha1.HeldRollouts) {
-			fmt.Fprintln(screen.Cleaned(g.err), a.OnlyDrains())
+			fmt.Fprintln(screen.Cleaned(g.err), a.OnlyDrainsNote())
 		}
 		if a.Plan.Label && !a.Plan.Done {
 			fmt.Fprintln(g.err, "This is a patch. A chart's value for labels may change the pod template too, which restarts the pods")
@@ -217,7 +223,8 @@ func (g *guarding) printAll(ctx context.Context, applications []scan.Application
 	return err
 }
 
-func (g *guarding) firstFacts(cmd *cobra.Command, applications []scan.Application, systems scan.Systems) error {
+// printFirstFacts waits for what the ACM first learns about each application, and prints it.
+func (g *guardRun) printFirstFacts(cmd *cobra.Command, applications []scan.Application, systems scan.Systems) error {
 	acm, err := g.openACM(g.conn)
 	if err != nil {
 		return err
@@ -225,12 +232,14 @@ func (g *guarding) firstFacts(cmd *cobra.Command, applications []scan.Applicatio
 	defer acm.Close()
 	for i := range applications {
 		a := &applications[i]
-		r := &report.Reporter{Cluster: &snapshot.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.shell(cmd), Now: g.clock.Now()}
-		asks := systems.Named(a.Plan.Policy) != nil || a.Plan.Create != nil && a.System != ""
-		begun := report.Begun{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asks}
+		r := &report.Reporter{Cluster: &snapshot.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.userShell(cmd), Now: g.clock.Now()}
+		extendsKnownSystem := a.Plan.Create != nil && a.System != ""
+		asksMembers := systems.Named(a.Plan.Policy) != nil || extendsKnownSystem
+		begun := report.NewGuard{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asksMembers}
 		if a.Plan.Group != "" {
 			ready := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !p.Ready })
-			begun.Sets, begun.ReadyPods = []string{a.Plan.Group}, int32(len(ready))
+			begun.Sets = []string{a.Plan.Group}
+			begun.ReadyPods = int32(len(ready))
 		}
 		text := screen.FirstFacts(r.FirstFacts(cmd.Context(), begun, g.wait), screen.Style{})
 		if len(applications) > 1 {

@@ -1,4 +1,4 @@
-// Command kubectl-assent is Assent's plugin for kubectl. On the PATH, it answers to "kubectl assent".
+// Command kubectl-assent is Assent's plugin for kubectl. If it is on the PATH, "kubectl assent" runs it.
 package main
 
 import (

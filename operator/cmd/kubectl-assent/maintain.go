@@ -20,15 +20,15 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// maintaining are the flags of maintain.
-type maintaining struct {
+// maintainFlags holds the flags of the maintain command.
+type maintainFlags struct {
 	maintain.Upgrade
 	times                          maintain.Times
 	selector, checkCommand, format string
 	dryRun, cancel                 bool
 }
 
-func (p *plugin) maintain() *cobra.Command {
+func (p *plugin) maintainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "maintain -l SELECTOR --exec COMMAND", Short: "Empty each node of a pool, run a command for it, and give it back", Args: cobra.NoArgs,
 		Long: `Empty each node of a pool, run a command for it, and give it back. Run the same command again to resume after Ctrl-C, a crash or a failure.
@@ -38,7 +38,8 @@ A command that was cut off runs again. A Lease in Assent's namespace (--acm-name
 Exit code 0 says that all nodes are upgraded and all pods are back, 3 that a node was left out, and 2 of --dry-run that one would be.`,
 		Example: "  kubectl assent maintain -l pool=db --max-nodes 10 --exec ./reboot.sh\n  kubectl assent maintain -l pool=db --max-nodes 10 --dry-run",
 	}
-	m, f := &maintaining{}, cmd.Flags()
+	m := &maintainFlags{}
+	f := cmd.Flags()
 	f.StringVarP(&m.selector, "selector", "l", "", "labels of the nodes, as in kubectl get nodes -l")
 	f.StringVar(&m.Command, "exec", "", "what to run for each empty node")
 	f.IntVar(&m.MaxNodes, "max-nodes", 1, "how many nodes the pool may lack at once, for any reason; never more than half")
@@ -53,31 +54,35 @@ Exit code 0 says that all nodes are upgraded and all pods are back, 3 that a nod
 	f.DurationVar(&m.times.Pod, "pod-time", 30*time.Second, "for --dry-run: how long a pod takes to stop and to be available again")
 	f.DurationVar(&m.times.Node, "node-time", 2*time.Minute, "for --dry-run: how long the command takes")
 	f.BoolVar(&m.cancel, "cancel", false, "give the nodes back, and forget an upgrade that has begun")
-	p.acmFlags(cmd)
+	p.addACMFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := m.check(); err != nil {
+		if err := m.validate(); err != nil {
 			return err
 		}
 		conn, err := p.connect()
 		if err != nil {
 			return err
 		}
-		m.Client, m.Clock, m.Out = conn.Client, p.clock, screen.Cleaned(p.out)
+		m.Client = conn.Client
+		m.Clock = p.clock
+		m.Out = screen.Cleaned(p.out)
 		m.Namespace = p.acm.Namespace
 		m.JSON = m.format == "json"
 		switch {
 		case m.cancel:
 			return m.Cancel(cmd.Context())
 		case m.dryRun:
-			return p.forecast(cmd, conn, m)
+			return p.printForecast(cmd, conn, m)
 		}
-		return p.upgrade(cmd, m)
+		return p.upgradeNodes(cmd, m)
 	}
 	return cmd
 }
 
-func (m *maintaining) check() (err error) {
-	switch m.Selector, err = labels.Parse(m.selector); {
+// validate parses the selector, and checks the other flags.
+func (m *maintainFlags) validate() (err error) {
+	m.Selector, err = labels.Parse(m.selector)
+	switch {
 	case err != nil:
 		return fmt.Errorf("-l: %w; write labels such as pool=db", err)
 	case m.Selector.Empty():
@@ -98,14 +103,14 @@ func (m *maintaining) check() (err error) {
 	return nil
 }
 
-// upgrade looks for all executables first: a typo must not show after the first node is drained.
-func (p *plugin) upgrade(cmd *cobra.Command, m *maintaining) (err error) {
-	m.Exec, err = userProgram(m.Command)
+// upgradeNodes runs the upgrade. It looks up all executables first: a typo must not show only after the first node is drained.
+func (p *plugin) upgradeNodes(cmd *cobra.Command, m *maintainFlags) (err error) {
+	m.Exec, err = userCommand(m.Command)
 	if err != nil {
 		return fmt.Errorf("--exec: %w; name a program such as ./reboot.sh, or true for none", err)
 	}
 	if m.checkCommand != "" {
-		m.Check, err = userProgram(m.checkCommand)
+		m.Check, err = userCommand(m.checkCommand)
 	}
 	if err != nil {
 		return fmt.Errorf("--check: %w; name a program such as ./healthy.sh", err)
@@ -113,55 +118,61 @@ func (p *plugin) upgrade(cmd *cobra.Command, m *maintaining) (err error) {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		return fmt.Errorf("%w; it drains the pods that are not Assent's", err)
 	}
-	m.Drain = runs(slices.Concat([]string{"kubectl", "drain", "--ignore-daemonsets"}, p.shell(cmd).ClusterFlags, m.DrainFlags, []string{"--"}))
-	complete, err := m.Run(cmd.Context())
-	if !complete {
+	m.Drain = nodeCommand(slices.Concat([]string{"kubectl", "drain", "--ignore-daemonsets"}, p.userShell(cmd).ClusterFlags, m.DrainFlags, []string{"--"}))
+	allUpgraded, err := m.Run(cmd.Context())
+	if !allUpgraded {
 		p.exitCode = report.NeedsPerson.ExitCode()
 	}
 	return err
 }
 
-// userProgram runs the text as a program, or with sh if it has several words.
-func userProgram(text string) (maintain.Program, error) {
+// userCommand returns a command that runs the text as an executable, or with sh if it has several words.
+func userCommand(text string) (maintain.NodeCommand, error) {
 	_, err := exec.LookPath(text)
 	switch {
 	case err == nil:
-		return runs([]string{text}), nil
+		return nodeCommand([]string{text}), nil
 	case len(strings.Fields(text)) > 1:
 		if _, err := exec.LookPath("sh"); err != nil { // Windows has none, unless Git's is on the PATH
 			return nil, fmt.Errorf("a command of several words needs sh: %w", err)
 		}
-		return runs([]string{"sh", "-c", text, "sh"}), nil
+		return nodeCommand([]string{"sh", "-c", text, "sh"}), nil
 	}
 	return nil, err
 }
 
-// runs a program with a node's name as its last argument. No shell reads that name.
-func runs(program []string) maintain.Program {
-	return func(ctx context.Context, node string, said io.Writer) error {
-		c := exec.CommandContext(ctx, program[0], append(slices.Clone(program[1:]), node)...)
-		c.Env, c.Stdout, c.Stderr = append(os.Environ(), "NODE="+node), said, said
-		c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, 5*time.Second
-		if err := runAsChild(c); !errors.Is(err, exec.ErrWaitDelay) { // a child that it has left behind keeps the output open
+// nodeCommand returns a command that runs argv with a node's name as its last argument and in $NODE. No shell parses that name.
+func nodeCommand(argv []string) maintain.NodeCommand {
+	return func(ctx context.Context, node string, output io.Writer) error {
+		c := exec.CommandContext(ctx, argv[0], append(slices.Clone(argv[1:]), node)...)
+		c.Env = append(os.Environ(), "NODE="+node)
+		c.Stdout = output
+		c.Stderr = output
+		c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
+		c.WaitDelay = 5 * time.Second
+		// ErrWaitDelay is no failure: a background process of the command has kept the output open.
+		if err := runAsChild(c); !errors.Is(err, exec.ErrWaitDelay) {
 			return err
 		}
 		return nil
 	}
 }
 
-func (p *plugin) forecast(cmd *cobra.Command, conn connection, m *maintaining) error {
+// printForecast runs maintain --dry-run. It sets exit code 2 if a node would be blocked.
+func (p *plugin) printForecast(cmd *cobra.Command, conn connection, m *maintainFlags) error {
 	acm, err := p.openACM(conn)
 	if err != nil {
 		return err
 	}
 	defer acm.Close()
-	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: conn}, Reviews: conn, ACM: acm, Namespace: conn.namespace, Shell: p.shell(cmd), Now: p.clock.Now()}
-	sets, err := r.Everywhere(cmd.Context(), r.Namespace)
+	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: conn}, Reviews: conn, ACM: acm, Namespace: conn.namespace, Shell: p.userShell(cmd), Now: p.clock.Now()}
+	sets, err := r.SetsOfAllNamespaces(cmd.Context(), r.Namespace)
 	if err != nil {
 		return err
 	}
-	held, err := m.Forecast(cmd.Context(), m.times, func(nodes []string) ([]string, error) { return r.Blockers(cmd.Context(), sets, nodes) })
-	if held {
+	blockersOf := func(nodes []string) ([]string, error) { return r.Blockers(cmd.Context(), sets, nodes) }
+	blocked, err := m.Forecast(cmd.Context(), m.times, blockersOf)
+	if blocked {
 		p.exitCode = report.Waits.ExitCode()
 	}
 	return err

@@ -10,28 +10,29 @@ import (
 	"assent.dev/assent/operator/internal/takeover"
 )
 
-func (p *plugin) takeOver() *cobra.Command {
+func (p *plugin) takeOverCommand() *cobra.Command {
 	var policy string
-	cmd := p.move("take-over", "Turn a StatefulSet into a LiStatefulSet, without a restart of any pod",
+	cmd := p.moveCommand("take-over", "Turn a StatefulSet into a LiStatefulSet, without a restart of any pod",
 		func(ctx context.Context, o takeover.Options) error { return takeover.TakeOver(ctx, o, policy) })
 	cmd.Flags().StringVar(&policy, "policy", "", "policy that decides (default: the StatefulSet's label assent.dev/policy)")
-	cmd.ValidArgsFunction = firstArgument(p.names("", statefulSets))
-	complete(cmd, "policy", p.policies)
+	cmd.ValidArgsFunction = firstArgument(p.completeNames("", statefulSets))
+	completeFlag(cmd, "policy", p.completePolicies)
 	return cmd
 }
 
-func (p *plugin) giveBack() *cobra.Command {
-	return p.move("give-back", "Turn a LiStatefulSet into a guarded StatefulSet, without a restart of any pod", takeover.GiveBack)
+func (p *plugin) giveBackCommand() *cobra.Command {
+	return p.moveCommand("give-back", "Turn a LiStatefulSet into a guarded StatefulSet, without a restart of any pod", takeover.GiveBack)
 }
 
-func (p *plugin) move(name, short string, move func(context.Context, takeover.Options) error) *cobra.Command {
+// moveCommand builds take-over or give-back, which differ only in move.
+func (p *plugin) moveCommand(name, short string, move func(context.Context, takeover.Options) error) *cobra.Command {
 	var o takeover.Options
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: name + " NAME", Short: short,
 		Long:    short + ".\n\nWhat changes goes to stderr, the YAML for Git to stdout. If the command is interrupted, run it again.",
 		Example: "  kubectl assent " + name + " db > db.yaml",
-		Args:    oneSet, ValidArgsFunction: firstArgument(p.names("", sets)),
+		Args:    oneSet, ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout <= 0 {
 				return fmt.Errorf("--timeout: %s leaves no time; write a duration such as 5m", timeout)
@@ -40,7 +41,11 @@ func (p *plugin) move(name, short string, move func(context.Context, takeover.Op
 			if err != nil {
 				return err
 			}
-			o.Client, o.Namespace, o.Name, o.Out, o.Log = conn.Client, conn.namespace, args[0], p.out, p.err
+			o.Client = conn.Client
+			o.Namespace = conn.namespace
+			o.Name = args[0]
+			o.Out = p.out
+			o.Log = p.err
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			return move(ctx, o)

@@ -10,11 +10,11 @@ import (
 	"assent.dev/assent/operator/internal/plugin/screen"
 )
 
-func (p *plugin) rebuild() *cobra.Command {
+func (p *plugin) rebuildCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rebuild SET (--pod POD | --all)", Short: "Give a member empty volumes, and wait until it has caught up",
 		Example: "  kubectl assent rebuild db --pod db-1\n  kubectl assent rebuild db --pod db-1 --cancel\n  kubectl assent rebuild db --all",
-		Args:    oneSet, ValidArgsFunction: firstArgument(p.names("", sets)),
+		Args:    oneSet, ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 	}
 	r := change.Rebuilder{NewID: p.newID}
 	f := cmd.Flags()
@@ -24,7 +24,7 @@ func (p *plugin) rebuild() *cobra.Command {
 	f.BoolVar(&r.Wait, "wait", true, "wait for the end; the operator goes on either way")
 	f.DurationVar(&r.Timeout, "timeout", 0, "how long to wait, or 0 for no limit")
 	dryRun := f.Bool("dry-run", false, dryRunUsage)
-	complete(cmd, "pod", p.names("", statefulPods))
+	completeFlag(cmd, "pod", p.completeNames("", statefulPods))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case *all == f.Changed("pod"):
@@ -40,7 +40,7 @@ func (p *plugin) rebuild() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		r.Editor, _ = p.editor(cmd, conn, *dryRun)
+		r.Editor, _ = p.newEditor(cmd, conn, *dryRun)
 		r.Set = client.ObjectKey{Namespace: conn.namespace, Name: args[0]}
 		r.Out = screen.Cleaned(p.out)
 		return r.Run(cmd.Context())

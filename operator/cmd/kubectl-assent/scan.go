@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/screen"
 )
 
-func (p *plugin) scan() *cobra.Command {
+func (p *plugin) scanCommand() *cobra.Command {
 	var all bool
 	var from filenames
 	cmd := &cobra.Command{
@@ -31,10 +31,10 @@ func (p *plugin) scan() *cobra.Command {
 			return nil
 		},
 	}
-	r := &reporting{plugin: p}
-	r.formatFlag(cmd)
+	r := &reportRun{plugin: p}
+	r.addFormatFlag(cmd)
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "scan all namespaces")
-	from.flags(cmd, "scan files, folders or URLs in place of a cluster; - is standard input")
+	from.addFlags(cmd, "scan files, folders or URLs in place of a cluster; - is standard input")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := r.checkFormat(); err != nil {
 			return err
@@ -42,47 +42,48 @@ func (p *plugin) scan() *cobra.Command {
 		if all && len(from.names) > 0 {
 			return errors.New("-A is for a cluster; leave it out with -f")
 		}
-		made, _, err := p.scanned(cmd, from, all, scan.Wish{})
+		scanned, _, err := p.runScan(cmd, from, all, scan.Request{})
 		if err != nil {
 			return err
 		}
-		made.SortByRisk()
-		return show(r, made, report.Done, screen.Scan)
+		scanned.SortByRisk()
+		return printReport(r, scanned, report.Done, screen.Scan)
 	}
 	return cmd
 }
 
-// scanned scans the files if there are any, else the cluster.
-func (p *plugin) scanned(cmd *cobra.Command, from filenames, everywhere bool, wish scan.Wish) (*scan.Report, scan.Systems, error) {
+// runScan scans the files if -f names any, and otherwise the cluster.
+func (p *plugin) runScan(cmd *cobra.Command, from filenames, allNamespaces bool, request scan.Request) (*scan.Report, scan.Systems, error) {
 	systems, err := scan.Shipped()
 	if err != nil {
 		return nil, nil, err
 	}
-	in, err := p.toScan(cmd.Context(), from, everywhere)
+	in, err := p.readScanInput(cmd.Context(), from, allNamespaces)
 	if err != nil {
 		return nil, nil, err
 	}
-	return scan.Make(in, systems, p.shell(cmd), wish), systems, nil
+	return scan.Make(in, systems, p.userShell(cmd), request), systems, nil
 }
 
-func (p *plugin) toScan(ctx context.Context, from filenames, everywhere bool) (scan.Input, error) {
+// readScanInput reads the objects to scan from the files if -f names any, and otherwise from the cluster.
+func (p *plugin) readScanInput(ctx context.Context, from filenames, allNamespaces bool) (scan.Input, error) {
 	if len(from.names) == 0 {
 		conn, err := p.connect()
 		if err != nil {
 			return scan.Input{}, err
 		}
-		return scan.Read(ctx, conn, conn.namespace, everywhere)
+		return scan.Read(ctx, conn, conn.namespace, allNamespaces)
 	}
-	manifests, err := from.objects(ctx, p.in, slices.Collect(maps.Keys(scan.Kinds)))
+	manifests, err := from.readObjects(ctx, p.in, slices.Collect(maps.Keys(scan.Kinds)))
 	if err != nil {
 		return scan.Input{}, err
 	}
 	if !slices.ContainsFunc(manifests, func(m *unstructured.Unstructured) bool { return m.GetKind() == "StatefulSet" }) {
 		return scan.Input{}, fmt.Errorf("-f %s: has no StatefulSet; give what helm template or kustomize build prints", strings.Join(from.names, ","))
 	}
-	namespace, _, err := p.loaded().Namespace()
+	namespace, _, err := p.loadKubeconfig().Namespace()
 	if err != nil { // files need no kubeconfig
 		namespace = "default"
 	}
-	return scan.Of(lastOfEach(manifests, namespace), namespace)
+	return scan.FromManifests(lastOfEach(manifests, namespace), namespace)
 }

@@ -10,12 +10,12 @@ import (
 	"assent.dev/assent/operator/internal/plugin/screen"
 )
 
-func (p *plugin) status() *cobra.Command {
+func (p *plugin) statusCommand() *cobra.Command {
 	var all, watch, untilDone, trial bool
 	cmd := &cobra.Command{
 		Use: "status [SET]", Short: "Show what goes on: revisions, canaries, operations and pods, with what waits first",
 		Example:           "  kubectl assent status\n  kubectl assent status db --watch\n  kubectl assent status -A --trial",
-		ValidArgsFunction: firstArgument(p.names("", sets)),
+		ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case trial && (len(args) > 0 || watch || untilDone):
@@ -28,9 +28,9 @@ func (p *plugin) status() *cobra.Command {
 			return oneSet(cmd, args)
 		},
 	}
-	p.reports(cmd, func(ctx context.Context, r *reporting, args []string) error {
+	p.withReport(cmd, func(ctx context.Context, r *reportRun, args []string) error {
 		newReporter := func() *report.Reporter {
-			reporter := r.reporter()
+			reporter := r.newReporter()
 			if all {
 				reporter.Namespace = ""
 			}
@@ -41,20 +41,24 @@ func (p *plugin) status() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(r, made, report.Done, screen.Trial)
+			return printReport(r, made, report.Done, screen.Trial)
 		}
 		read := func(ctx context.Context) (*report.Status, error) {
-			return newReporter().Status(ctx, append(args, "")[0])
+			name := ""
+			if len(args) > 0 {
+				name = args[0]
+			}
+			return newReporter().Status(ctx, name)
 		}
 		status, err := read(ctx)
 		switch {
 		case err != nil:
 			return err
 		case watch || untilDone:
-			return r.watch(ctx, status, read, untilDone)
+			return r.watchStatus(ctx, status, read, untilDone)
 		}
-		return show(r, status, status.Outcome, screen.Status)
-	}).limitFlag(cmd)
+		return printReport(r, status, status.Outcome, screen.Status)
+	}).addLimitFlag(cmd)
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show the sets of all namespaces")
 	cmd.Flags().BoolVar(&trial, "trial", false, "show for each application in mode Observe what its Policy would have held")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep it up to date until Ctrl-C")
@@ -62,18 +66,18 @@ func (p *plugin) status() *cobra.Command {
 	return cmd
 }
 
-func (p *plugin) why() *cobra.Command {
+func (p *plugin) whyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "why POD|OPERATION|SET|NODE", Short: "Explain a wait: its root cause, the facts that decided, and the way out",
 		Example: "  kubectl assent why db-1\n  kubectl assent why node/n1",
-		Args:    oneArgument("one pod, Operation, set or node"), ValidArgsFunction: firstArgument(p.subjects),
+		Args:    oneArgument("one pod, Operation, set or node"), ValidArgsFunction: firstArgument(p.completeSubjects),
 	}
-	p.reports(cmd, func(ctx context.Context, r *reporting, args []string) error {
-		why, err := r.reporter().Why(ctx, args[0])
+	p.withReport(cmd, func(ctx context.Context, r *reportRun, args []string) error {
+		why, err := r.newReporter().Why(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		return show(r, why, why.Outcome, screen.Why)
+		return printReport(r, why, why.Outcome, screen.Why)
 	})
 	return cmd
 }

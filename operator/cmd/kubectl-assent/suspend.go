@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/screen"
 )
 
-func (p *plugin) suspend() *cobra.Command {
+func (p *plugin) suspendCommand() *cobra.Command {
 	const short = "Leave all guarded sets of the cluster to Kubernetes, until resume"
 	cmd := &cobra.Command{
 		Use: "suspend", Short: short,
@@ -25,9 +25,9 @@ func (p *plugin) suspend() *cobra.Command {
 	return cmd
 }
 
-// alsoEndsSuspension lets resume go without a set.
-func (p *plugin) alsoEndsSuspension(cmd *cobra.Command) *cobra.Command {
-	ofSet := cmd.RunE
+// withOptionalSet makes the resume command end the suspension if no set is named.
+func (p *plugin) withOptionalSet(cmd *cobra.Command) *cobra.Command {
+	runForSet := cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return wholeCluster("to end a pause, name the set, as in: kubectl assent resume db")(cmd, args)
@@ -38,12 +38,12 @@ func (p *plugin) alsoEndsSuspension(cmd *cobra.Command) *cobra.Command {
 		if len(args) == 0 {
 			return p.editCluster(cmd, change.Editor.EndSuspension)
 		}
-		return ofSet(cmd, args)
+		return runForSet(cmd, args)
 	}
 	return cmd
 }
 
-// wholeCluster refuses a set and a namespace: whoever names one does not expect the whole cluster to change.
+// wholeCluster rejects a set and a namespace: a user who names one does not expect the whole cluster to change.
 func wholeCluster(instead string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 || cmd.Flags().Changed("namespace") {
@@ -53,17 +53,17 @@ func wholeCluster(instead string) cobra.PositionalArgs {
 	}
 }
 
-// editCluster prints what the edit has done, also if it has failed after that.
+// editCluster runs an edit of the whole cluster. It prints what the edit has done, even if the edit has failed after that.
 func (p *plugin) editCluster(cmd *cobra.Command, edit func(change.Editor, context.Context) (string, error)) error {
 	conn, err := p.connect()
 	if err != nil {
 		return err
 	}
-	e, before := p.editor(cmd, conn, cmd.Flag("dry-run").Value.String() == "true")
-	said, err := edit(e, cmd.Context())
-	if said == "" {
+	e, prefix := p.newEditor(cmd, conn, cmd.Flag("dry-run").Value.String() == "true")
+	message, err := edit(e, cmd.Context())
+	if message == "" {
 		return err
 	}
-	_, unsaid := fmt.Fprintln(screen.Cleaned(p.out), before+said)
-	return errors.Join(err, unsaid)
+	_, printErr := fmt.Fprintln(screen.Cleaned(p.out), prefix+message)
+	return errors.Join(err, printErr)
 }

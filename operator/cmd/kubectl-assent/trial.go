@@ -23,17 +23,17 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// trialPoll is the pause between two checks of whether the operator has followed.
+// trialPoll is the interval between two checks of whether the operator has applied an edit.
 const trialPoll = time.Second / 2
 
-// trial is one run of guard for all applications of a namespace or of the cluster.
-type trial struct {
-	*guarding
+// trialRun is one run of the guard command for all applications of a namespace or of the cluster.
+type trialRun struct {
+	*guardRun
 	cmd       *cobra.Command
 	editor    change.Editor
 	acmClient *inspect.Client
-	// said is for sentences. With --print, the standard output is kept for YAML.
-	said io.Writer
+	// messages receives the messages. With --print it is standard error, since standard output is for YAML.
+	messages io.Writer
 	// failures counts the applications for which a write has failed.
 	failures int
 }
@@ -44,26 +44,27 @@ type changedSets struct {
 	names     []string
 }
 
-func (g *guarding) runTrial(cmd *cobra.Command) (err error) {
-	t := &trial{guarding: g, cmd: cmd, said: screen.Cleaned(g.out)}
-	t.editor, _ = g.editor(cmd, g.conn, g.dryRun)
-	if t.acmClient, err = g.openACM(g.conn); err != nil {
+func (g *guardRun) runTrial(cmd *cobra.Command) (err error) {
+	t := &trialRun{guardRun: g, cmd: cmd, messages: screen.Cleaned(g.out)}
+	t.editor, _ = g.newEditor(cmd, g.conn, g.dryRun)
+	t.acmClient, err = g.openACM(g.conn)
+	if err != nil {
 		return err
 	}
 	defer t.acmClient.Close()
 	if g.print {
-		t.said = g.err
+		t.messages = g.err
 	}
 	if g.dryRun {
-		t.say("Dry run, nothing is changed. Otherwise:")
+		t.printLine("Dry run, nothing is changed. Otherwise:")
 	}
 	switch {
 	case g.observe:
-		err = t.start(cmd.Context())
+		err = t.startTrial(cmd.Context())
 	case g.off:
-		err = t.end(cmd.Context())
+		err = t.endTrial(cmd.Context())
 	default:
-		err = t.enforce(cmd.Context())
+		err = t.enforceTrial(cmd.Context())
 	}
 	if err == nil && t.failures > 0 {
 		return fmt.Errorf("%d of the applications above failed; correct that, and run the same command again", t.failures)
@@ -71,68 +72,73 @@ func (g *guarding) runTrial(cmd *cobra.Command) (err error) {
 	return err
 }
 
-func (t *trial) say(format string, args ...any) { fmt.Fprintf(t.said, format+"\n", args...) }
+func (t *trialRun) printLine(format string, args ...any) {
+	fmt.Fprintf(t.messages, format+"\n", args...)
+}
 
-// tell prints what has happened to an application. A failure does not stop the command.
-func (t *trial) tell(namespace, name, happened string, err error) {
+// printResult prints what has happened to an application. It counts a failure, which does not stop the command.
+func (t *trialRun) printResult(namespace, name, happened string, err error) {
 	if err != nil {
 		t.failures++
 		happened = "failed: " + err.Error()
 	}
-	t.say("%s/%s %s", namespace, name, happened)
+	t.printLine("%s/%s %s", namespace, name, happened)
 }
 
-// commandLine is a command of the plugin for the same applications. all is its flag for one namespace, if it needs one.
-func (t *trial) commandLine(name string, all []string, flags ...string) string {
+// commandLine returns a command of the plugin for the same applications as this run. all is that command's flag for a whole namespace, if it
+// needs one.
+func (t *trialRun) commandLine(name string, all []string, flags ...string) string {
 	namespace := t.conn.namespace
-	if t.everywhere {
-		namespace, all = "", []string{"-A"}
+	if t.allNamespaces {
+		namespace = ""
+		all = []string{"-A"}
 	}
-	shell := t.shell(t.cmd)
+	shell := t.userShell(t.cmd)
 	return shell.Kubectl(namespace, slices.Concat([]string{"assent", name}, all, flags, shell.ACMFlags)...)
 }
 
-func (t *trial) guardCommand(flags ...string) string {
+func (t *trialRun) guardCommandLine(flags ...string) string {
 	return t.commandLine("guard", []string{"--all"}, flags...)
 }
 
-func (t *trial) read(ctx context.Context) (*report.Trial, error) {
-	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: t.conn}, ACM: t.acmClient, Namespace: t.conn.namespace, Shell: t.shell(t.cmd), Now: t.clock.Now()}
-	if t.everywhere {
+func (t *trialRun) readReport(ctx context.Context) (*report.Trial, error) {
+	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: t.conn}, ACM: t.acmClient, Namespace: t.conn.namespace, Shell: t.userShell(t.cmd), Now: t.clock.Now()}
+	if t.allNamespaces {
 		r.Namespace = ""
 	}
 	return r.Trial(ctx)
 }
 
-func (t *trial) start(ctx context.Context) error {
+// startTrial creates a Policy in mode Observe for each replicated application that has no policy, or prints those Policies.
+func (t *trialRun) startTrial(ctx context.Context) error {
 	systems, err := scan.Shipped()
 	if err != nil {
 		return err
 	}
-	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.everywhere)
+	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.allNamespaces)
 	if err != nil {
 		return err
 	}
 	if in.NotInstalled && !t.print {
 		return errors.New("this cluster has no LiStatefulSet CRD; install Assent (docs/install.md), or add --print")
 	}
-	plan := change.PlanTrial(in, scan.Make(in, systems, t.shell(t.cmd), scan.Wish{}).Applications)
+	plan := change.PlanTrial(in, scan.Make(in, systems, t.userShell(t.cmd), scan.Request{}).Applications)
 	var manifests []*v1alpha1.Policy
 	for _, entry := range plan.Entries {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case entry.Create == nil:
-			t.tell(entry.Namespace, entry.Name, entry.Why, nil)
+			t.printResult(entry.Namespace, entry.Name, entry.Why, nil)
 		case t.print:
 			manifests = append(manifests, entry.Create)
 		default:
 			happened, err := t.editor.StartTrial(ctx, entry.Create)
-			t.tell(entry.Namespace, entry.Name, happened, err)
+			t.printResult(entry.Namespace, entry.Name, happened, err)
 		}
 	}
-	t.say("Replicated applications: %d. Single pods, which are left alone: %d.", len(plan.Entries), plan.SinglePods)
-	t.sayLacks(in.Lacks)
+	t.printLine("Replicated applications: %d. Single pods, which are left alone: %d.", len(plan.Entries), plan.SinglePods)
+	t.printMissing(in.Lacks)
 	if t.print {
 		for _, n := range in.Namespaces {
 			manifests = append(manifests, change.TrialManifests(n.Policies)...)
@@ -140,22 +146,23 @@ func (t *trial) start(ctx context.Context) error {
 		return t.printPolicies(manifests)
 	}
 	if !t.dryRun && len(plan.Entries) > 0 {
-		t.sayWhatFollows(ctx)
+		t.printNextSteps(ctx)
 	}
 	return nil
 }
 
-func (t *trial) sayLacks(lacks []string) {
+func (t *trialRun) printMissing(lacks []string) {
 	for _, lack := range lacks {
-		t.say("Could not get %s", lack)
+		t.printLine("Could not get %s", lack)
 	}
 }
 
-// sayWhatFollows waits until the ACM has tried to see the members, so that the next command finds an answer.
-func (t *trial) sayWhatFollows(ctx context.Context) {
+// printNextSteps prints the commands that follow a trial's start. It first waits until the ACM has tried to reach the members, so that those
+// commands have a result.
+func (t *trialRun) printNextSteps(ctx context.Context) {
 	var last *report.Trial
-	t.await(ctx, "the ACM has not answered about all applications", func(ctx context.Context) (bool, error) {
-		read, err := t.read(ctx)
+	t.waitOrWarn(ctx, "the ACM has not answered about all applications", func(ctx context.Context) (bool, error) {
+		read, err := t.readReport(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -164,17 +171,18 @@ func (t *trial) sayWhatFollows(ctx context.Context) {
 	})
 	holds := "The trial holds nothing"
 	if last != nil {
-		t.say("%s", screen.TrialSight(last))
+		t.printLine("%s", screen.TrialVisibility(last))
 		if slices.ContainsFunc(last.Policies, func(p v1alpha1.Policy) bool { return p.Status.Floor != "" }) {
 			holds = "The ACM has a floor, so that floor, the cap and an outage of Assent hold steps. The trial holds nothing else"
 		}
 	}
-	t.say("%s, and no pod restarts.\n  To see what would be held: %s\n  To enforce the trial: %s\n  To end it: %s",
-		holds, t.commandLine("status", nil, "--trial"), t.guardCommand(), t.guardCommand("--off"))
+	t.printLine("%s, and no pod restarts.\n  To see what would be held: %s\n  To enforce the trial: %s\n  To end it: %s",
+		holds, t.commandLine("status", nil, "--trial"), t.guardCommandLine(), t.guardCommandLine("--off"))
 }
 
-func (t *trial) enforce(ctx context.Context) error {
-	read, err := t.read(ctx)
+// enforceTrial switches to mode Enforce each Policy of the trial whose members the ACM sees, or prints the Policies as they would be.
+func (t *trialRun) enforceTrial(ctx context.Context) error {
+	read, err := t.readReport(ctx)
 	if err != nil {
 		return err
 	}
@@ -192,37 +200,38 @@ func (t *trial) enforce(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case !change.InTrial(p):
-			t.tell(p.Namespace, name, "is left alone: its team has chosen mode Observe. To enforce it: "+t.editor.EnforceCommand(p), nil)
+			t.printResult(p.Namespace, name, "is left alone: its team has chosen mode Observe. To enforce it: "+t.editor.EnforceCommand(p), nil)
 		case why != "":
-			t.tell(p.Namespace, name, "stays in the trial: "+why, nil)
+			t.printResult(p.Namespace, name, "stays in the trial: "+why, nil)
 		case t.print:
 			change.Enforce(p)
 		default:
 			err := t.editor.EnforceTrial(ctx, p)
-			t.tell(p.Namespace, name, "is enforced by Policy "+p.Name, err)
+			t.printResult(p.Namespace, name, "is enforced by Policy "+p.Name, err)
 			if err == nil {
 				changed = append(changed, changedSets{p.Namespace, sets})
 			}
 		}
 	}
-	t.sayLacks(read.Lacks)
+	t.printMissing(read.Lacks)
 	if t.print {
 		return t.printPolicies(change.TrialManifests(read.Policies))
 	}
 	if observed == 0 {
-		t.say("No trial runs here, so nothing is changed. To start one: %s", t.guardCommand("--observe"))
+		t.printLine("No trial runs here, so nothing is changed. To start one: %s", t.guardCommandLine("--observe"))
 		return nil
 	}
 	t.awaitSets(ctx, "the operator does not hold all pods", changed, t.editor.IsEnforced)
-	t.say("Enforced: %d. Still observed: %d. No pod restarts.\n  To see whether a drain would wait: %s", len(changed), observed-len(changed), t.commandLine("status", nil))
+	t.printLine("Enforced: %d. Still observed: %d. No pod restarts.\n  To see whether a drain would wait: %s", len(changed), observed-len(changed), t.commandLine("status", nil))
 	if len(changed) < observed {
-		t.say("  To enforce an application whose members the ACM does not see, name its sets: kubectl assent guard NAME -n NAMESPACE")
+		t.printLine("  To enforce an application whose members the ACM does not see, name its sets: kubectl assent guard NAME -n NAMESPACE")
 	}
 	return nil
 }
 
-func (t *trial) end(ctx context.Context) error {
-	read, err := t.read(ctx)
+// endTrial deletes the Policies of the trial, except those that were enforced, edited, or named by a set.
+func (t *trialRun) endTrial(ctx context.Context) error {
+	read, err := t.readReport(ctx)
 	if err != nil {
 		return err
 	}
@@ -236,27 +245,28 @@ func (t *trial) end(ctx context.Context) error {
 			return ctx.Err()
 		}
 		name, sets := applicationsOf(read, p)
-		whyItStays, err := "it has been enforced", error(nil)
+		whyItStays := "it has been enforced"
+		var err error
 		if change.InTrial(p) {
 			whyItStays, err = t.editor.EndTrial(ctx, p)
 		}
 		if whyItStays != "" {
-			deletion := t.shell(t.cmd).Kubectl(p.Namespace, "delete", "policies.assent.dev", p.Name)
-			t.say("Policy %s/%s stays, since %s. To delete it: %s", p.Namespace, p.Name, whyItStays, deletion)
+			deletion := t.userShell(t.cmd).Kubectl(p.Namespace, "delete", "policies.assent.dev", p.Name)
+			t.printLine("Policy %s/%s stays, since %s. To delete it: %s", p.Namespace, p.Name, whyItStays, deletion)
 			continue
 		}
-		t.tell(p.Namespace, name, "has left the trial: Policy "+p.Name+" is deleted", err)
+		t.printResult(p.Namespace, name, "has left the trial: Policy "+p.Name+" is deleted", err)
 		if err == nil {
 			changed = append(changed, changedSets{p.Namespace, sets})
 		}
 	}
-	t.sayLacks(read.Lacks)
+	t.printMissing(read.Lacks)
 	t.awaitSets(ctx, "the operator has not removed its labels from all pods and PVCs", changed, t.editor.IsReleased)
-	t.say("Policies deleted: %d. No pod restarts.", len(changed))
+	t.printLine("Policies deleted: %d. No pod restarts.", len(changed))
 	return nil
 }
 
-// applicationsOf names the applications of a Policy in mode Observe, and returns their sets.
+// applicationsOf returns the joined names of the applications of a Policy in mode Observe, and their sets.
 func applicationsOf(read *report.Trial, p *v1alpha1.Policy) (name string, sets []string) {
 	var names []string
 	for i := range read.Applications {
@@ -269,11 +279,11 @@ func applicationsOf(read *report.Trial, p *v1alpha1.Policy) (name string, sets [
 	return strings.Join(names, ", "), sets
 }
 
-// awaitSets waits until the operator has followed the edit for all the sets.
-func (t *trial) awaitSets(ctx context.Context, notYet string, pending []changedSets, followed func(context.Context, string, []string) (bool, error)) {
-	t.await(ctx, notYet, func(ctx context.Context) (bool, error) {
+// awaitSets waits until isApplied reports true for all pending sets.
+func (t *trialRun) awaitSets(ctx context.Context, notYet string, pending []changedSets, isApplied func(context.Context, string, []string) (bool, error)) {
+	t.waitOrWarn(ctx, notYet, func(ctx context.Context) (bool, error) {
 		for len(pending) > 0 {
-			done, err := followed(ctx, pending[0].namespace, pending[0].names)
+			done, err := isApplied(ctx, pending[0].namespace, pending[0].names)
 			if !done {
 				return false, err
 			}
@@ -283,8 +293,8 @@ func (t *trial) awaitSets(ctx context.Context, notYet string, pending []changedS
 	})
 }
 
-// await polls for as long as --wait allows. It does not fail: the edits are made whatever it learns.
-func (g *guarding) await(ctx context.Context, notYet string, done wait.ConditionWithContextFunc) {
+// waitOrWarn polls done for as long as --wait allows. It prints a warning instead of failing, since the edits are already made.
+func (g *guardRun) waitOrWarn(ctx context.Context, notYet string, done wait.ConditionWithContextFunc) {
 	if g.dryRun || g.wait == 0 {
 		return
 	}
@@ -297,7 +307,7 @@ func (g *guarding) await(ctx context.Context, notYet string, done wait.Condition
 	}
 }
 
-func (t *trial) printPolicies(policies []*v1alpha1.Policy) error {
+func (t *trialRun) printPolicies(policies []*v1alpha1.Policy) error {
 	slices.SortFunc(policies, func(a, b *v1alpha1.Policy) int {
 		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
 	})

@@ -12,21 +12,25 @@ import (
 )
 
 const (
-	// leastPause is between two looks.
-	leastPause = time.Second
-	// restFactor times the length of a look is the pause after it, so that a large set does not keep the API server busy.
-	restFactor = 4
+	// minWatchDelay is the minimum delay between two reads of the status.
+	minWatchDelay = time.Second
+	// watchDelayFactor is the delay after a read, as a multiple of the read's duration. It keeps a large set from loading the API server.
+	watchDelayFactor = 4
 )
 
-// watch looks again and again. Unlike a cache fed by watches, a look fails when the API server is away, and the screen can say so.
-func (r *reporting) watch(ctx context.Context, status *report.Status, read func(context.Context) (*report.Status, error), untilDone bool) error {
-	shown, last, pause := "", status, leastPause
+// watchStatus reads and prints the status repeatedly. Unlike a cache fed by watches, a read fails when the API server is unreachable, and the
+// output can say so.
+func (r *reportRun) watchStatus(ctx context.Context, status *report.Status, read func(context.Context) (*report.Status, error), untilDone bool) error {
+	shown := ""
+	last := status
+	pause := minWatchDelay
 	for {
-		if err := r.draw(status, &shown); err != nil {
+		if err := r.drawStatus(status, &shown); err != nil {
 			return err
 		}
 		if untilDone {
-			if r.exitCode = status.Outcome.ExitCode(); status.Outcome != report.Waits {
+			r.exitCode = status.Outcome.ExitCode()
+			if status.Outcome != report.Waits {
 				return nil
 			}
 		}
@@ -37,7 +41,8 @@ func (r *reporting) watch(ctx context.Context, status *report.Status, read func(
 		}
 		began := r.clock.Now()
 		next, err := read(ctx)
-		switch pause = max(leastPause, restFactor*r.clock.Since(began)); {
+		pause = max(minWatchDelay, watchDelayFactor*r.clock.Since(began))
+		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
@@ -50,30 +55,37 @@ func (r *reporting) watch(ctx context.Context, status *report.Status, read func(
 	}
 }
 
-// draw redraws a terminal. Anything else gets the report whenever more than the time has changed since what is shown.
-func (r *reporting) draw(status *report.Status, shown *string) error {
-	text, err := rendered(r, status, screen.Status)
+// drawStatus redraws a terminal. To any other output it appends the status, unless only times differ from the one in shown.
+func (r *reportRun) drawStatus(status *report.Status, shown *string) error {
+	text, err := renderReport(r, status, screen.Status)
 	if err != nil {
 		return err
 	}
-	if _, height, terminal := r.terminal(); terminal && (r.format == "table" || r.format == "wide") {
+	_, height, isTerminal := r.terminalSize()
+	isTable := r.format == "table" || r.format == "wide"
+	if isTerminal && isTable {
 		_, err := io.WriteString(r.out, screen.Frame(text, height))
 		return err
 	}
-	now, err := screen.JSON(timeless(status))
+	now, err := screen.JSON(withoutEstimates(status))
 	if err != nil || now == *shown {
 		return err
 	}
 	if *shown != "" {
-		text = map[string]string{"table": "\n", "wide": "\n", "yaml": "---\n"}[r.format] + text
+		switch {
+		case isTable:
+			text = "\n" + text
+		case r.format == "yaml":
+			text = "---\n" + text
+		}
 	}
 	*shown = now
 	_, err = io.WriteString(r.out, text)
 	return err
 }
 
-// timeless is the status without its estimates.
-func timeless(status *report.Status) report.Status {
+// withoutEstimates returns a copy of the status without the estimates of the time left.
+func withoutEstimates(status *report.Status) report.Status {
 	s := *status
 	s.Sets = slices.Clone(s.Sets)
 	for i := range s.Sets {

@@ -19,7 +19,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Editor edits on behalf of a person. Its methods return what to tell that person.
+// Editor edits objects on behalf of a user. Its methods return the message to print.
 type Editor struct {
 	// Client makes dry runs if DryRun is set.
 	Client client.Client
@@ -33,9 +33,10 @@ type Editor struct {
 // object is a part of a merge patch.
 type object = map[string]any
 
-func annotations(values object) object { return object{"metadata": object{"annotations": values}} }
+// annotationsPatch returns a merge patch that sets the annotations. A nil value removes one.
+func annotationsPatch(values object) object { return object{"metadata": object{"annotations": values}} }
 
-func (e Editor) patch(ctx context.Context, o client.Object, patch object, options ...client.PatchOption) error {
+func (e Editor) mergePatch(ctx context.Context, o client.Object, patch object, options ...client.PatchOption) error {
 	raw, err := json.Marshal(patch)
 	if err != nil {
 		return err
@@ -43,58 +44,65 @@ func (e Editor) patch(ctx context.Context, o client.Object, patch object, option
 	return e.Client.Patch(ctx, o, client.RawPatch(types.MergePatchType, raw), options...)
 }
 
-// Pause holds back new steps. The empty mode resumes.
+// Pause stops new steps of the set from starting. The empty mode resumes the set.
 func (e Editor) Pause(ctx context.Context, set *snapshot.Set, mode v1alpha1.PauseMode) (string, error) {
 	var value any // null removes it
-	said := set.Name + " is resumed"
+	message := set.Name + " is resumed"
 	if mode != "" {
-		what := map[v1alpha1.PauseMode]string{v1alpha1.PausedRollout: "no update or restart begins", v1alpha1.PausedAll: "no step begins"}[mode]
-		if holds := snapshot.Holds(set.LiStatefulSet); holds != nil {
+		var what string
+		switch mode {
+		case v1alpha1.PausedRollout:
+			what = "no update or restart begins"
+		case v1alpha1.PausedAll:
+			what = "no step begins"
+		}
+		if holds := snapshot.HeldSteps(set.LiStatefulSet); holds != nil {
 			if mode == v1alpha1.PausedRollout && !holds.Has(v1alpha1.HeldRollouts) && !holds.Has(v1alpha1.HeldDeletes) {
 				return "", fmt.Errorf("policy %s holds only %s, so no rollout of %s can be paused; to pause what it holds: %s",
-					set.Spec.Policy, snapshot.InWords(holds), set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name, "--all"))
+					set.Spec.Policy, snapshot.JoinSteps(holds), set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name, "--all"))
 			}
-			what += " that its policy holds, and that is only " + snapshot.InWords(holds)
+			what += " that its policy holds, and that is only " + snapshot.JoinSteps(holds)
 		}
-		value, said = mode, fmt.Sprintf("%s is paused: %s. Approved steps finish. To go on: %s", set.Name, what, e.Shell.Kubectl(set.Namespace, "assent", "resume", set.Name))
+		value = mode
+		message = fmt.Sprintf("%s is paused: %s. Approved steps finish. To go on: %s", set.Name, what, e.Shell.Kubectl(set.Namespace, "assent", "resume", set.Name))
 	}
 	if guard.IsGroup(set.LiStatefulSet) {
-		said += fmt.Sprintf("\nA pause is an annotation of Policy %s, so this concerns all its applications", set.Spec.Policy)
+		message += fmt.Sprintf("\nA pause is an annotation of Policy %s, so this concerns all its applications", set.Spec.Policy)
 	}
-	if err := e.sourceOf(set).pause(ctx, value); err != nil {
+	if err := e.sourceOf(set).setPaused(ctx, value); err != nil {
 		return "", err
 	}
-	return said, nil
+	return message, nil
 }
 
 // Restart restarts the named pods, or all, one approval at a time.
 func (e Editor) Restart(ctx context.Context, set *snapshot.Set, pods []string) (string, error) {
-	if err := e.sourceOf(set).restart(ctx, pods); err != nil {
+	if err := e.sourceOf(set).restartPods(ctx, pods); err != nil {
 		return "", err
 	}
 	step := v1alpha1.HeldRollouts
 	if len(pods) > 0 { // they are evicted
 		step = v1alpha1.HeldDrains
 	}
-	return fmt.Sprintf("%s restarts %s. To follow: %s", set.Name, asAllowed(set, step), e.watch(set)), nil
+	return fmt.Sprintf("%s restarts %s. To follow: %s", set.Name, describeApproval(set, step), e.watchCommand(set)), nil
 }
 
-// asAllowed says what such a step waits for.
-func asAllowed(set *snapshot.Set, step v1alpha1.Held) string {
+// describeApproval returns the end of a sentence that says whether this kind of step waits for the set's policy.
+func describeApproval(set *snapshot.Set, step v1alpha1.Held) string {
 	switch {
-	case !set.HoldsBack(step):
-		return "without asking its policy, which holds only " + snapshot.InWords(snapshot.Holds(set.LiStatefulSet))
+	case !set.WaitsForPolicy(step):
+		return "without asking its policy, which holds only " + snapshot.JoinSteps(snapshot.HeldSteps(set.LiStatefulSet))
 	case set.Spec.Paused != "":
 		return "as its policy allows, once it is resumed"
 	}
 	return "as its policy allows"
 }
 
-func (e Editor) watch(set *snapshot.Set) string {
+func (e Editor) watchCommand(set *snapshot.Set) string {
 	return e.Shell.Kubectl(set.Namespace, append([]string{"assent", "status", set.Name, "--watch"}, e.Shell.ACMFlags...)...)
 }
 
-// indicesOf is nil for no pods.
+// indicesOf returns the sorted indices of the named pods, or nil for no pods. It fails if the set has no such pod.
 func indicesOf(set *snapshot.Set, pods []string) ([]int32, error) {
 	byName := map[string]int32{}
 	for _, step := range set.Steps() {

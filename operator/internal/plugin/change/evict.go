@@ -14,11 +14,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// evictionPatience is how long the policy has to approve the restart of one pod.
-const evictionPatience = time.Minute
+// evictionTimeout is how long the command waits for the policy to approve the restart of one pod.
+const evictionTimeout = time.Minute
 
-// evict restarts single pods of a guarded workload, which has no field for that. An eviction asks the policy and the PDB.
-func (s guardedSource) evict(ctx context.Context, pods []string) error {
+// evictPods restarts single pods of a guarded workload, which has no field for that. An eviction respects the policy and the PDB.
+func (s guardedSource) evictPods(ctx context.Context, pods []string) error {
 	if _, err := indicesOf(s.set, pods); err != nil {
 		return err
 	}
@@ -37,10 +37,10 @@ func (s guardedSource) evict(ctx context.Context, pods []string) error {
 	return nil
 }
 
-// evictOne retries after a 429, as kubectl drain does. The UID keeps a retry from reaching the Pod's successor.
+// evictOne evicts a Pod, and retries after a 429 as kubectl drain does. The UID precondition keeps a retry from evicting the Pod's successor.
 func (s guardedSource) evictOne(ctx context.Context, pod *corev1.Pod) error {
 	var last error
-	err := wait.PollUntilContextTimeout(ctx, time.Second, evictionPatience, true, func(context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(ctx, time.Second, evictionTimeout, true, func(context.Context) (bool, error) {
 		last = s.Client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{DeleteOptions: metav1.NewPreconditionDeleteOptions(string(pod.UID))})
 		switch {
 		case apierrors.IsTooManyRequests(last):

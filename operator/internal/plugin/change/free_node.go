@@ -16,8 +16,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// FreeNode cordons a node and deletes Assent's pods there. It asks no policy, cap or PDB, and needs neither operator nor ACM.
-// The record comes first, on the Node and in each pod's namespace. The text says what was done, also beside an error.
+// FreeNode cordons a node and deletes Assent's pods on it. It bypasses policies, caps and PDBs, and needs neither operator nor ACM. It first
+// records who did this, on the Node and in each pod's namespace. The message says what was done, even if there is an error.
 func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, error) {
 	if err := checkReason(reason); err != nil {
 		return "", err
@@ -30,38 +30,41 @@ func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, erro
 	if err != nil {
 		return "", err
 	}
-	patch := annotations(object{v1alpha1.AnnotationFreed: string(record)})
+	patch := annotationsPatch(object{v1alpha1.AnnotationFreed: string(record)})
 	patch["spec"] = object{"unschedulable": true}
-	node, pods := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}, &corev1.PodList{}
-	if err := e.patch(ctx, node, patch); err != nil {
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	pods := &corev1.PodList{}
+	if err := e.mergePatch(ctx, node, patch); err != nil {
 		return "", fmt.Errorf("cordoning node %s: %w", name, err)
 	}
 	if err := e.Client.List(ctx, pods, client.HasLabels{v1alpha1.LabelSet}); err != nil {
 		return "", fmt.Errorf("listing the pods on node %s: %w", name, err)
 	}
-	var taken []string
+	var deleted []string
 	for i := range pods.Items {
 		pod := &pods.Items[i]
 		if pod.Spec.NodeName != name || pod.DeletionTimestamp != nil || pod.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone) {
 			continue
 		}
-		if failed := client.IgnoreNotFound(e.take(ctx, pod, fmt.Sprintf("%s frees node %s, and takes the pod unasked: %s", by, name, reason))); failed != nil {
+		note := fmt.Sprintf("%s frees node %s, and takes the pod unasked: %s", by, name, reason)
+		if failed := client.IgnoreNotFound(e.recordAndDeletePod(ctx, pod, note)); failed != nil {
 			err = errors.Join(err, fmt.Errorf("deleting pod %s/%s: %w", pod.Namespace, pod.Name, failed))
 			continue
 		}
-		taken = append(taken, pod.Namespace+"/"+pod.Name+downWith(pod, pods.Items))
+		deleted = append(deleted, pod.Namespace+"/"+pod.Name+describeOthersDown(pod, pods.Items))
 	}
 	switch {
-	case len(taken) == 0 && err != nil:
+	case len(deleted) == 0 && err != nil:
 		return fmt.Sprintf("node %s is cordoned, and no pod is deleted", name), err
-	case len(taken) == 0:
+	case len(deleted) == 0:
 		return fmt.Sprintf("node %s is cordoned, and has none of Assent's pods", name), nil
 	}
-	return fmt.Sprintf("%s frees node %s: %s\nIt is cordoned. Deleted unasked, which may cost a quorum: %s", by, name, reason, strings.Join(taken, ", ")), err
+	return fmt.Sprintf("%s frees node %s: %s\nIt is cordoned. Deleted unasked, which may cost a quorum: %s", by, name, reason, strings.Join(deleted, ", ")), err
 }
 
-// downWith warns if further pods of the application are down, or go too. It cannot see a pod that is missing.
-func downWith(pod *corev1.Pod, all []corev1.Pod) string {
+// describeOthersDown returns a warning that names the application's other pods that are down or on the same node, or "". It cannot name a pod
+// that does not exist.
+func describeOthersDown(pod *corev1.Pod, all []corev1.Pod) string {
 	var others []string
 	for i := range all {
 		o := &all[i]
@@ -76,7 +79,8 @@ func downWith(pod *corev1.Pod, all []corev1.Pod) string {
 	return " (down together with " + strings.Join(others, " and ") + ")"
 }
 
-func (e Editor) take(ctx context.Context, pod *corev1.Pod, note string) error {
+// recordAndDeletePod creates a Warning event with the note, and then deletes the Pod without approval.
+func (e Editor) recordAndDeletePod(ctx context.Context, pod *corev1.Pod, note string) error {
 	now := metav1.NewTime(e.Now)
 	if err := e.Client.Create(ctx, &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: pod.Namespace, GenerateName: pod.Name + "."},
@@ -86,10 +90,11 @@ func (e Editor) take(ctx context.Context, pod *corev1.Pod, note string) error {
 	}); err != nil {
 		return err
 	}
-	same := client.Preconditions{UID: new(pod.UID)}
-	// A Policy's targets hold everybody's deletes. A dry run cannot get past that, since it stores no annotation.
-	if err := e.patch(ctx, pod, object{"metadata": object{"uid": pod.UID, "annotations": object{v1alpha1.AnnotationConfirmDeletion: "true"}}}); err != nil || e.DryRun {
+	sameUID := client.Preconditions{UID: new(pod.UID)}
+	// The delete of a Pod that a Policy targets is rejected without this annotation. A dry run does not store it, so it stops here.
+	confirm := object{"metadata": object{"uid": pod.UID, "annotations": object{v1alpha1.AnnotationConfirmDeletion: "true"}}}
+	if err := e.mergePatch(ctx, pod, confirm); err != nil || e.DryRun {
 		return err
 	}
-	return e.Client.Delete(ctx, pod, same)
+	return e.Client.Delete(ctx, pod, sameUID)
 }

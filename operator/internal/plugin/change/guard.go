@@ -18,7 +18,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-func (e Editor) statefulSet(ctx context.Context, key client.ObjectKey) (*unstructured.Unstructured, error) {
+func (e Editor) getStatefulSet(ctx context.Context, key client.ObjectKey) (*unstructured.Unstructured, error) {
 	o := &unstructured.Unstructured{}
 	o.SetGroupVersionKind(guard.StatefulSetKind)
 	err := e.Client.Get(ctx, key, o)
@@ -28,7 +28,7 @@ func (e Editor) statefulSet(ctx context.Context, key client.ObjectKey) (*unstruc
 	return o, err
 }
 
-// CheckPolicy refuses what no label could name.
+// CheckPolicy returns an error if the policy's name cannot be the value of the policy label.
 func CheckPolicy(policy string) error {
 	if why := guard.BadPolicyName(policy); why != "" {
 		return errors.New("--policy: " + why)
@@ -36,7 +36,7 @@ func CheckPolicy(policy string) error {
 	return nil
 }
 
-// CheckApplication accepts the empty name.
+// CheckApplication returns an error unless the application's name is a DNS label, or empty.
 func CheckApplication(application string) error {
 	if application != "" && len(validation.IsDNS1123Label(application)) > 0 {
 		return fmt.Errorf("--application: write at most 63 lower case letters, digits and '-', not %.80q", application)
@@ -50,33 +50,38 @@ func (e Editor) Guard(ctx context.Context, key client.ObjectKey, policy, applica
 	if application != "" {
 		labels[v1alpha1.LabelApplication] = application
 	}
-	o, err := e.statefulSet(ctx, key)
+	o, err := e.getStatefulSet(ctx, key)
 	if err != nil {
 		return "", err
 	}
-	patch, tried := object{"metadata": object{"labels": labels}}, o.DeepCopy()
-	if err := e.patch(ctx, tried, patch, client.DryRunAll); err != nil {
+	patch := object{"metadata": object{"labels": labels}}
+	tried := o.DeepCopy()
+	if err := e.mergePatch(ctx, tried, patch, client.DryRunAll); err != nil {
 		return "", err
 	}
 	w, err := guard.Read(tried)
 	if err != nil {
 		return "", err
 	}
-	// Only the operator's webhook can ask the ACM for the policy. It warns, and never refuses.
-	useless := slices.ContainsFunc(e.Warnings(), func(w string) bool { return strings.Contains(w, "has no effect") || w == guard.NoRule })
+	// Only the operator's webhook can ask the ACM whether the policy exists. It warns, and never refuses.
+	useless := slices.ContainsFunc(e.Warnings(), func(w string) bool {
+		return strings.Contains(w, "has no effect") || w == guard.NoRule
+	})
 	if why := w.Unfit(); why != "" || useless {
 		return "", fmt.Errorf("%s is not labeled: %s", key.Name, cmp.Or(why, "the label would have no effect, as the warning says"))
 	}
 	see := e.Shell.Kubectl(key.Namespace, append([]string{"assent", "status", key.Name}, e.Shell.ACMFlags...)...)
-	return fmt.Sprintf("%s is labeled, and policy %s decides about its pods. No pod restarts. To see it: %s", key.Name, policy, see), e.patch(ctx, o, patch)
+	return fmt.Sprintf("%s is labeled, and policy %s decides about its pods. No pod restarts. To see it: %s", key.Name, policy, see), e.mergePatch(ctx, o, patch)
 }
 
-// selectedAsPods is the refusal for a group of that name, or for the owner of its pods. Its Policy may have rules and other applications.
-func (e Editor) selectedAsPods(ctx context.Context, key client.ObjectKey) error {
+// refuseIfGroup returns an error if key names a group of pods that a Policy selects, or the owner of those pods. The command does not delete
+// that Policy, which may have rules and other applications.
+func (e Editor) refuseIfGroup(ctx context.Context, key client.ObjectKey) error {
 	sets := &v1alpha1.LiStatefulSetList{}
-	_ = e.Client.List(ctx, sets, client.InNamespace(key.Namespace)) //nolint:errcheck // it only improves an answer
+	_ = e.Client.List(ctx, sets, client.InNamespace(key.Namespace)) //nolint:errcheck // the list only improves an error message
 	for i := range sets.Items {
-		if s := &sets.Items[i]; guard.IsGroup(s) && (s.Name == key.Name || strings.HasSuffix(guard.Maker(s), " "+key.Name)) {
+		s := &sets.Items[i]
+		if guard.IsGroup(s) && (s.Name == key.Name || strings.HasSuffix(guard.Maker(s), " "+key.Name)) {
 			return fmt.Errorf("the pods of %s have no label to remove, since Policy %s selects them; narrow its spec.targets, or end the guard of all that it selects: %s",
 				key.Name, s.Spec.Policy, e.Shell.Kubectl(key.Namespace, "delete", "policies.assent.dev", s.Spec.Policy))
 		}
@@ -84,11 +89,11 @@ func (e Editor) selectedAsPods(ctx context.Context, key client.ObjectKey) error 
 	return nil
 }
 
-// Unguard takes the label away.
+// Unguard removes the policy label from a StatefulSet. It fails if a Policy selects the StatefulSet, which would stay guarded.
 func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, error) {
-	o, err := e.statefulSet(ctx, key)
+	o, err := e.getStatefulSet(ctx, key)
 	if err != nil || o.GetLabels()[v1alpha1.LabelPolicy] == "" {
-		err = cmp.Or(e.selectedAsPods(ctx, key), err)
+		err = cmp.Or(e.refuseIfGroup(ctx, key), err)
 	}
 	if err != nil {
 		return "", err
@@ -108,5 +113,6 @@ func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, erro
 		return "", fmt.Errorf("a Policy selects %s, so it needs no label to be guarded; change that Policy's spec.targets: %s",
 			key.Name, e.Shell.Kubectl(key.Namespace, "edit", "policies.assent.dev"))
 	}
-	return key.Name + " is not guarded: Kubernetes goes on alone", e.patch(ctx, o, object{"metadata": object{"labels": object{v1alpha1.LabelPolicy: nil}}})
+	removeLabel := object{"metadata": object{"labels": object{v1alpha1.LabelPolicy: nil}}}
+	return key.Name + " is not guarded: Kubernetes goes on alone", e.mergePatch(ctx, o, removeLabel)
 }

@@ -29,9 +29,11 @@ func Manifests(file io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured
 	limited := &io.LimitedReader{R: file, N: LargestFile + 1}
 	text := transform.NewReader(limited, unicode.BOMOverride(transform.Nop))
 	var found []*unstructured.Unstructured
-	for d, n := yaml.NewYAMLOrJSONDecoder(text, 4096), 1; ; n++ {
+	decoder := yaml.NewYAMLOrJSONDecoder(text, 4096)
+	for n := 1; ; n++ {
 		var document any
-		switch err := d.Decode(&document); {
+		err := decoder.Decode(&document)
+		switch {
 		case limited.N == 0:
 			return nil, fmt.Errorf("larger than %d MiB; give the set's own manifest", LargestFile>>20)
 		case errors.Is(err, io.EOF):
@@ -51,7 +53,7 @@ func Manifests(file io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured
 	}
 }
 
-// objectsIn is the object itself if it is of the kinds, or those among the items of a list.
+// objectsIn returns the object if it has one of the kinds. For a list, it returns the items that have one.
 func objectsIn(o *unstructured.Unstructured, kinds []schema.GroupVersionKind) (found []*unstructured.Unstructured) {
 	if slices.Contains(kinds, o.GroupVersionKind()) {
 		return append(found, o)
@@ -59,8 +61,9 @@ func objectsIn(o *unstructured.Unstructured, kinds []schema.GroupVersionKind) (f
 	items, _ := o.Object["items"].([]any)
 	for _, fields := range items {
 		item := &unstructured.Unstructured{}
+		item.Object, _ = fields.(map[string]any)
 		// The API server leaves the kind out of the items of a StatefulSetList.
-		if item.Object, _ = fields.(map[string]any); item.Object != nil && item.GetKind() == "" {
+		if item.Object != nil && item.GetKind() == "" {
 			item.SetAPIVersion(o.GetAPIVersion())
 			item.SetKind(strings.TrimSuffix(o.GetKind(), "List"))
 		}

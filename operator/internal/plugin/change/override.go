@@ -18,14 +18,14 @@ import (
 // longestReason keeps conditions, events and the decision log readable.
 const longestReason = 500
 
-// Override is what a person asks for.
+// Override holds the flags of the override command.
 type Override struct {
 	Checks, Pods  []string
 	Force, Reason string
 	For           time.Duration
 }
 
-// Override skips checks or forces an Operation, in the name by which the API server knows the person.
+// Override annotates the set so that checks are skipped or an Operation is forced. It records the user's name as the API server knows it.
 func (e Editor) Override(ctx context.Context, set *snapshot.Set, o Override) (string, error) {
 	switch {
 	case (len(o.Checks) == 0) == (o.Force == ""):
@@ -50,7 +50,7 @@ func (e Editor) Override(ctx context.Context, set *snapshot.Set, o Override) (st
 	if err != nil {
 		return "", err
 	}
-	parsed, err := override.Parse(string(text)) // the webhook checks the same, unless it is away
+	parsed, err := override.Parse(string(text)) // the webhook checks the same, but may be down
 	if err == nil {
 		err = override.Missing(parsed, set.Operations)
 	}
@@ -61,11 +61,12 @@ func (e Editor) Override(ctx context.Context, set *snapshot.Set, o Override) (st
 	if err != nil {
 		return "", err
 	}
-	said := fmt.Sprintf("%s %s until %s: %s\nTo end it sooner: %s", by, describe(set, o), until, o.Reason, e.Shell.Kubectl(set.Namespace, "assent", "override", set.Name, "--end"))
+	message := fmt.Sprintf("%s %s until %s: %s\nTo end it sooner: %s", by, describeOverride(set, o), until, o.Reason, e.Shell.Kubectl(set.Namespace, "assent", "override", set.Name, "--end"))
 	if old := set.Status.Override; old != nil {
-		said += fmt.Sprintf("\nThis replaces the override of %s: %q", old.By, old.Reason)
+		message += fmt.Sprintf("\nThis replaces the override of %s: %q", old.By, old.Reason)
 	}
-	return said, e.patch(ctx, set.DeepCopy(), annotations(object{v1alpha1.AnnotationBreakGlass: string(text), v1alpha1.AnnotationBreakGlassBy: by}))
+	patch := annotationsPatch(object{v1alpha1.AnnotationBreakGlass: string(text), v1alpha1.AnnotationBreakGlassBy: by})
+	return message, e.mergePatch(ctx, set.DeepCopy(), patch)
 }
 
 func checkReason(reason string) error {
@@ -83,8 +84,10 @@ func (e Editor) whoAmI(ctx context.Context) (string, error) {
 	return who.Status.UserInfo.Username, nil
 }
 
-func describe(set *snapshot.Set, o Override) string {
-	what, whom := "skips "+strings.Join(o.Checks, ", "), "all pods of "+set.Name
+// describeOverride returns a text such as "skips quorum for db-1".
+func describeOverride(set *snapshot.Set, o Override) string {
+	what := "skips " + strings.Join(o.Checks, ", ")
+	whom := "all pods of " + set.Name
 	if o.Force != "" {
 		what = "forces " + o.Force
 	}
@@ -94,7 +97,8 @@ func describe(set *snapshot.Set, o Override) string {
 	return what + " for " + whom
 }
 
-// EndOverride needs only the right to edit the set.
+// EndOverride removes the set's override. It needs only the permission to edit the set.
 func (e Editor) EndOverride(ctx context.Context, set *snapshot.Set) (string, error) {
-	return set.Name + " has no override now", e.patch(ctx, set.DeepCopy(), annotations(object{v1alpha1.AnnotationBreakGlass: nil, v1alpha1.AnnotationBreakGlassBy: nil}))
+	patch := annotationsPatch(object{v1alpha1.AnnotationBreakGlass: nil, v1alpha1.AnnotationBreakGlassBy: nil})
+	return set.Name + " has no override now", e.mergePatch(ctx, set.DeepCopy(), patch)
 }

@@ -24,10 +24,10 @@ import (
 )
 
 const (
-	// rebuildLook is the time between two looks at a rebuild.
-	rebuildLook = time.Second
-	// operatorPatience is how long the operator has for what needs no approval.
-	operatorPatience = 30 * time.Second
+	// rebuildPollInterval is the interval between two reads of a rebuild's progress.
+	rebuildPollInterval = time.Second
+	// operatorTimeout is how long the command waits for the operator to do what needs no approval.
+	operatorTimeout = 30 * time.Second
 )
 
 // Rebuilder gives members of a guarded StatefulSet empty volumes. It only writes requests, and the operator does the work.
@@ -44,19 +44,19 @@ type Rebuilder struct {
 	NewID func() string
 }
 
-// followed is one rebuild that the command waits for.
-type followed struct {
+// trackedRebuild is one rebuild that the command waits for.
+type trackedRebuild struct {
 	pod, id string
 	// request is nil if the operator has it already.
 	request *rebuild.Request
-	// last is what was said about it last.
+	// last is the progress at the last read.
 	last rebuild.Progress
-	// refusal is why the command has withdrawn it.
+	// refusal is why the command has withdrawn the request.
 	refusal string
 	ended   bool
 }
 
-// Run requests the rebuilds or their way back, and follows them.
+// Run requests the rebuilds, or their cancellation, and prints their progress.
 func (r Rebuilder) Run(ctx context.Context) error {
 	set, err := r.readSettledSet(ctx)
 	if err != nil {
@@ -67,20 +67,20 @@ func (r Rebuilder) Run(ctx context.Context) error {
 		return err
 	}
 	if len(rebuilds) == 0 {
-		r.say("%s has nothing to do", set.Name)
+		r.printLine("%s has nothing to do", set.Name)
 		return nil
 	}
 	if err := r.writeRequests(ctx, set, rebuilds...); err != nil {
 		return err
 	}
 	if r.DryRun {
-		r.say("Dry run, nothing is changed. The policy was not asked")
+		r.printLine("Dry run, nothing is changed. The policy was not asked")
 		return nil
 	}
-	return r.follow(ctx, rebuilds)
+	return r.followRebuilds(ctx, rebuilds)
 }
 
-func (r Rebuilder) say(format string, args ...any) {
+func (r Rebuilder) printLine(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.Out, format+"\n", args...) // the exit code tells the result
 }
 
@@ -90,10 +90,10 @@ func (r Rebuilder) readSet(ctx context.Context) (*snapshot.Set, error) {
 
 // readSettledSet waits until the stand-in reflects the StatefulSet, which may have been recreated a moment ago.
 func (r Rebuilder) readSettledSet(ctx context.Context) (set *snapshot.Set, err error) {
-	waitErr := wait.PollUntilContextTimeout(ctx, rebuildLook, operatorPatience, true, func(context.Context) (bool, error) {
+	waitErr := wait.PollUntilContextTimeout(ctx, rebuildPollInterval, operatorTimeout, true, func(context.Context) (bool, error) {
 		set, err = r.readSet(ctx)
 		if err != nil {
-			return !errors.Is(err, snapshot.ErrNoSet) || !r.asksForGuard(ctx), nil
+			return !errors.Is(err, snapshot.ErrNoSet) || !r.requestsGuard(ctx), nil
 		}
 		return r.Cancel || isSettled(set), nil
 	})
@@ -109,14 +109,15 @@ func (r Rebuilder) readSettledSet(ctx context.Context) (set *snapshot.Set, err e
 	return set, nil
 }
 
-func (r Rebuilder) asksForGuard(ctx context.Context) bool {
+// requestsGuard reports whether the StatefulSet has a stand-in, or a label or Policy that should give it one.
+func (r Rebuilder) requestsGuard(ctx context.Context) bool {
 	sets, unguarded, err := (&snapshot.Cluster{Client: r.Client}).Sets(ctx, r.Set.Namespace)
 	hasStandIn := slices.ContainsFunc(sets, func(s *snapshot.Set) bool { return s.Name == r.Set.Name })
 	isUnguarded := slices.ContainsFunc(unguarded, func(s appsv1.StatefulSet) bool { return s.Name == r.Set.Name })
 	return err == nil && (hasStandIn || isUnguarded)
 }
 
-// isSettled reports whether the operator's objects tell what a rebuild would meet.
+// isSettled reports whether the stand-in and its StatefulPods are up to date, or a rebuild is refused anyway.
 func isSettled(set *snapshot.Set) bool {
 	if rebuild.Refusal(set.LiStatefulSet) != "" {
 		return true
@@ -126,26 +127,27 @@ func isSettled(set *snapshot.Set) bool {
 	}
 	isLeftOver := func(s v1alpha1.StatefulPod) bool { return s.DeletionTimestamp != nil }
 	hasAllPods := len(set.StatefulPods) >= int(ptr.Deref(set.Spec.Replicas, 1)) && !slices.ContainsFunc(set.StatefulPods, isLeftOver)
-	return hasAllPods && !set.Behind()
+	return hasAllPods && !set.StatusIsStale()
 }
 
-func (r Rebuilder) chooseRebuilds(ctx context.Context, set *snapshot.Set) (rebuilds []*followed, err error) {
+// chooseRebuilds returns the rebuilds to request, cancel or follow for the command's flags.
+func (r Rebuilder) chooseRebuilds(ctx context.Context, set *snapshot.Set) (rebuilds []*trackedRebuild, err error) {
 	name := strings.TrimPrefix(r.Pod, "pod/")
 	if r.Pod != "" && statefulPodOf(set, name) == nil {
 		return nil, fmt.Errorf("--pod: set %s has no pod %.80q; write a name such as %s", set.Name, r.Pod, v1alpha1.PodName(set.Name, set.FirstIndex(), 0))
 	}
-	// If one member has not rejoined, the next would fare no better. It would be taken as soon as the first is back.
+	// If one member has not rejoined, the next would not either, and its rebuild would start as soon as the first is back.
 	cancelsOthers := r.Cancel && hasStartedRebuild(statefulPodOf(set, name))
 	for i := range set.StatefulPods {
 		s := &set.StatefulPods[i]
 		isOther := r.Pod != "" && s.Name != name
-		var f *followed
+		var f *trackedRebuild
 		switch {
 		case isOther && cancelsOthers:
-			f = r.callOffWaitingRebuild(set, s)
+			f = r.cancelWaitingRebuild(set, s)
 		case isOther:
 		case r.Cancel:
-			f, err = r.chooseWayBack(set, s)
+			f, err = r.chooseCancellation(set, s)
 		default:
 			f, err = r.chooseRebuild(ctx, set, s)
 		}
@@ -173,14 +175,14 @@ func hasStartedRebuild(s *v1alpha1.StatefulPod) bool {
 	return active != nil && active.Started
 }
 
-// callOffWaitingRebuild returns nil if the pod has no rebuild that waits for its turn.
-func (r Rebuilder) callOffWaitingRebuild(set *snapshot.Set, s *v1alpha1.StatefulPod) *followed {
+// cancelWaitingRebuild returns the cancellation of the pod's rebuild if that has not started, and otherwise nil.
+func (r Rebuilder) cancelWaitingRebuild(set *snapshot.Set, s *v1alpha1.StatefulPod) *trackedRebuild {
 	id, isCanceled := openRebuild(set, s)
 	if id == "" || isCanceled || hasStartedRebuild(s) {
 		return nil
 	}
-	r.say("%s: its rebuild is called off too, and it keeps its volumes", s.Name)
-	return &followed{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}
+	r.printLine("%s: its rebuild is called off too, and it keeps its volumes", s.Name)
+	return &trackedRebuild{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}
 }
 
 // openRebuild returns the id of the pod's rebuild that is active or not read yet. The id is empty if there is none.
@@ -196,31 +198,33 @@ func openRebuild(set *snapshot.Set, s *v1alpha1.StatefulPod) (id string, isCance
 	return "", false
 }
 
-// chooseRebuild returns nil for a pod that --all leaves out.
-func (r Rebuilder) chooseRebuild(ctx context.Context, set *snapshot.Set, s *v1alpha1.StatefulPod) (*followed, error) {
+// chooseRebuild returns the pod's open rebuild, or a new request for its PVCs. With --all, it returns nil for a pod whose PVCs match their
+// templates.
+func (r Rebuilder) chooseRebuild(ctx context.Context, set *snapshot.Set, s *v1alpha1.StatefulPod) (*trackedRebuild, error) {
 	id, isCanceled := openRebuild(set, s)
 	switch {
 	case isCanceled:
 		return nil, fmt.Errorf("%s is getting its old volumes back; wait for that with: %s", s.Name, r.cancelCommand(s.Name))
 	case id != "":
-		r.say("%s: its rebuild is requested already", s.Name)
-		return &followed{pod: s.Name, id: id}, nil
+		r.printLine("%s: its rebuild is requested already", s.Name)
+		return &trackedRebuild{pod: s.Name, id: id}, nil
 	}
 	request := &rebuild.Request{ID: r.NewID()}
 	var names, differences []string
 	for i := range set.Spec.VolumeClaimTemplates {
-		template, claim := &set.Spec.VolumeClaimTemplates[i], &corev1.PersistentVolumeClaim{}
-		err := r.Client.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: v1alpha1.ClaimName(template.Name, s.Name)}, claim)
+		template := &set.Spec.VolumeClaimTemplates[i]
+		pvc := &corev1.PersistentVolumeClaim{}
+		err := r.Client.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: v1alpha1.ClaimName(template.Name, s.Name)}, pvc)
 		if apierrors.IsNotFound(err) {
 			continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("reading the PVCs of %s: %w", s.Name, err)
 		}
-		names = append(names, claim.Name)
-		request.ClaimUIDs = append(request.ClaimUIDs, string(claim.UID))
-		for _, difference := range rebuild.Differences(claim, &template.Spec) {
-			differences = append(differences, claim.Name+" has "+difference)
+		names = append(names, pvc.Name)
+		request.ClaimUIDs = append(request.ClaimUIDs, string(pvc.UID))
+		for _, difference := range rebuild.Differences(pvc, &template.Spec) {
+			differences = append(differences, pvc.Name+" has "+difference)
 		}
 	}
 	switch {
@@ -230,12 +234,13 @@ func (r Rebuilder) chooseRebuild(ctx context.Context, set *snapshot.Set, s *v1al
 		return nil, fmt.Errorf("%s has no PVC, so it gets empty volumes when its Pod is created", s.Name)
 	}
 	what := slices.Concat([]string{"a rebuild is requested, which deletes PVC " + strings.Join(names, ", ")}, differences)
-	r.say("%s: %s", s.Name, strings.Join(what, "; "))
-	return &followed{pod: s.Name, id: request.ID, request: request}, nil
+	r.printLine("%s: %s", s.Name, strings.Join(what, "; "))
+	return &trackedRebuild{pod: s.Name, id: request.ID, request: request}, nil
 }
 
-// chooseWayBack returns nil for a pod that --all leaves out.
-func (r Rebuilder) chooseWayBack(set *snapshot.Set, s *v1alpha1.StatefulPod) (*followed, error) {
+// chooseCancellation returns the request that gives the pod its old volumes back. With --all, it returns nil for a pod that has nothing to
+// cancel.
+func (r Rebuilder) chooseCancellation(set *snapshot.Set, s *v1alpha1.StatefulPod) (*trackedRebuild, error) {
 	id, _ := openRebuild(set, s)
 	last := s.Spec.Rebuild
 	hasCaughtUp := last != nil && last.CaughtUp != "" && (id == "" || id == last.ID)
@@ -247,14 +252,14 @@ func (r Rebuilder) chooseWayBack(set *snapshot.Set, s *v1alpha1.StatefulPod) (*f
 	case id == "" && last == nil:
 		return nil, fmt.Errorf("%s has no rebuild to cancel", s.Name)
 	case id == "": // it was canceled before, and the command says how that ended
-		return &followed{pod: s.Name, id: last.ID}, nil
+		return &trackedRebuild{pod: s.Name, id: last.ID}, nil
 	}
-	r.say("%s: its old volumes are requested back", s.Name)
-	return &followed{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}, nil
+	r.printLine("%s: its old volumes are requested back", s.Name)
+	return &trackedRebuild{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}, nil
 }
 
-// writeRequests writes all in one patch, so that the policy can order the pods.
-func (r Rebuilder) writeRequests(ctx context.Context, set *snapshot.Set, rebuilds ...*followed) error {
+// writeRequests writes all requests in one patch, so that the policy can order the pods.
+func (r Rebuilder) writeRequests(ctx context.Context, set *snapshot.Set, rebuilds ...*trackedRebuild) error {
 	values := object{}
 	for _, f := range rebuilds {
 		if f.request != nil {
@@ -264,7 +269,7 @@ func (r Rebuilder) writeRequests(ctx context.Context, set *snapshot.Set, rebuild
 	if len(values) == 0 {
 		return nil
 	}
-	if err := r.patch(ctx, set.DeepCopy(), annotations(values)); err != nil {
+	if err := r.mergePatch(ctx, set.DeepCopy(), annotationsPatch(values)); err != nil {
 		return fmt.Errorf("writing the request to LiStatefulSet %s: %w", set.Name, err)
 	}
 	return nil

@@ -17,11 +17,11 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// follow waits until all rebuilds have ended. Without Wait it only learns whether the operator can prepare them.
-func (r Rebuilder) follow(ctx context.Context, rebuilds []*followed) error {
+// followRebuilds prints progress until all rebuilds have ended. Without Wait, it returns once the operator has accepted or refused them.
+func (r Rebuilder) followRebuilds(ctx context.Context, rebuilds []*trackedRebuild) error {
 	limit := r.Timeout
 	if !r.Wait {
-		limit = operatorPatience
+		limit = operatorTimeout
 	}
 	if limit > 0 {
 		var cancel context.CancelFunc
@@ -29,35 +29,38 @@ func (r Rebuilder) follow(ctx context.Context, rebuilds []*followed) error {
 		defer cancel()
 	}
 	var failures []error
-	var lastTrouble string
-	err := wait.PollUntilContextCancel(ctx, rebuildLook, true, func(ctx context.Context) (bool, error) {
-		failed, err := r.lookAtRebuilds(ctx, rebuilds)
+	var lastError string
+	err := wait.PollUntilContextCancel(ctx, rebuildPollInterval, true, func(ctx context.Context) (bool, error) {
+		failed, err := r.pollRebuilds(ctx, rebuilds)
 		failures = append(failures, failed...)
 		switch {
 		case errors.Is(err, snapshot.ErrNoSet), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err):
 			return false, err
-		case err != nil && ctx.Err() == nil && err.Error() != lastTrouble: // copying takes hours, and an API server may restart meanwhile
-			lastTrouble = err.Error()
-			r.say("trying again: %v", err)
+		case err != nil && ctx.Err() == nil && err.Error() != lastError: // copying takes hours, and an API server may restart meanwhile
+			lastError = err.Error()
+			r.printLine("trying again: %v", err)
 		}
 		return !slices.ContainsFunc(rebuilds, r.isAwaited), nil
 	})
-	switch open := slices.IndexFunc(rebuilds, func(f *followed) bool { return !f.ended }); {
+	open := slices.IndexFunc(rebuilds, func(f *trackedRebuild) bool { return !f.ended })
+	switch {
 	case err != nil && !wait.Interrupted(err):
 		failures = append(failures, err)
 	case open >= 0 && r.Wait:
-		failures = append(failures, errors.New(r.goesOn(rebuilds[open])))
+		failures = append(failures, errors.New(r.describeUnfinished(rebuilds[open])))
 	case open >= 0:
-		r.say("%s", r.goesOn(rebuilds[open]))
+		r.printLine("%s", r.describeUnfinished(rebuilds[open]))
 	}
 	return errors.Join(failures...)
 }
 
-func (r Rebuilder) isAwaited(f *followed) bool {
+// isAwaited reports whether the command still has to wait for the rebuild.
+func (r Rebuilder) isAwaited(f *trackedRebuild) bool {
 	return !f.ended && (r.Wait || f.refusal != "" || f.last.State == rebuild.Unread)
 }
 
-func (r Rebuilder) goesOn(f *followed) string {
+// describeUnfinished returns the message for a rebuild that continues after the command ends.
+func (r Rebuilder) describeUnfinished(f *trackedRebuild) string {
 	why := r.Shell.Why(r.Set.Namespace, "pod/"+f.pod)
 	if r.Cancel {
 		return fmt.Sprintf("%s does not have its old volumes yet, and the operator goes on. To see why: %s", f.pod, why)
@@ -65,8 +68,9 @@ func (r Rebuilder) goesOn(f *followed) string {
 	return fmt.Sprintf("%s is not rebuilt yet, and the operator goes on. To see why: %s\nThe way back: %s", f.pod, why, r.cancelCommand(f.pod))
 }
 
-// lookAtRebuilds says what is new, and withdraws what is refused. It returns the failures of the rebuilds that have just ended.
-func (r Rebuilder) lookAtRebuilds(ctx context.Context, rebuilds []*followed) (failures []error, err error) {
+// pollRebuilds reads the rebuilds once, prints what is new, and withdraws refused requests. It returns the failures of the rebuilds that have
+// just ended.
+func (r Rebuilder) pollRebuilds(ctx context.Context, rebuilds []*trackedRebuild) (failures []error, err error) {
 	set, err := r.readSet(ctx)
 	if err != nil {
 		return nil, err
@@ -82,27 +86,28 @@ func (r Rebuilder) lookAtRebuilds(ctx context.Context, rebuilds []*followed) (fa
 		progress := rebuild.ProgressOf(f.id, set.LiStatefulSet, s, steps[f.pod])
 		switch {
 		case f.ended:
-		case s == nil && f.last.State == rebuild.Unread && wantsPod(set, f.pod):
+		case s == nil && f.last.State == rebuild.Unread && isAmongReplicas(set, f.pod):
 			// The StatefulSet was recreated a moment ago, and the operator is recreating its StatefulPods.
-		case progress.State == rebuild.Canceled && steps[f.pod] != nil: // the next command would take that step's reasons for its own
+		case progress.State == rebuild.Canceled && steps[f.pod] != nil:
+			// Wait until the step has ended too. Otherwise the next command would report that step's reasons as its own.
 		case progress.State.Ended():
 			f.ended = true
-			if err := r.conclude(f, s, progress); err != nil {
+			if err := r.reportEnd(f, s, progress); err != nil {
 				failures = append(failures, err)
 			}
 		case progress.State == rebuild.Refused && !r.Cancel && rebuild.IsRequested(s.Spec.Rebuild):
-			if err := r.withdraw(ctx, set, f, progress); err != nil {
+			if err := r.withdrawRequest(ctx, set, f, progress); err != nil {
 				return failures, err
 			}
 		case f.refusal == "":
-			r.sayProgress(f, s, progress)
+			r.printProgress(f, s, progress)
 		}
 	}
 	return failures, nil
 }
 
-// wantsPod reports whether the pod is among the set's replicas.
-func wantsPod(set *snapshot.Set, pod string) bool {
+// isAmongReplicas reports whether the pod is among the set's replicas.
+func isAmongReplicas(set *snapshot.Set, pod string) bool {
 	for i := range ptr.Deref(set.Spec.Replicas, 1) {
 		if v1alpha1.PodName(set.Name, set.FirstIndex()+i, 0) == pod {
 			return true
@@ -111,8 +116,8 @@ func wantsPod(set *snapshot.Set, pod string) bool {
 	return false
 }
 
-// withdraw cancels a refused rebuild. It would otherwise delete the PVCs on the day on which somebody lifts the refusal.
-func (r Rebuilder) withdraw(ctx context.Context, set *snapshot.Set, f *followed, progress rebuild.Progress) error {
+// withdrawRequest cancels a refused rebuild. The operator would otherwise delete the PVCs whenever somebody lifts the refusal.
+func (r Rebuilder) withdrawRequest(ctx context.Context, set *snapshot.Set, f *trackedRebuild, progress rebuild.Progress) error {
 	if f.refusal != "" {
 		return nil
 	}
@@ -120,48 +125,48 @@ func (r Rebuilder) withdraw(ctx context.Context, set *snapshot.Set, f *followed,
 	if err := r.writeRequests(ctx, set, f); err != nil {
 		return err
 	}
-	f.refusal = withCode(progress)
+	f.refusal = messageWithCode(progress)
 	return nil
 }
 
-func withCode(p rebuild.Progress) string {
+func messageWithCode(p rebuild.Progress) string {
 	if p.Code == "" {
 		return p.Message
 	}
 	return p.Code + ": " + p.Message
 }
 
-// sayProgress prints each new message, but not one that differs only in its numbers.
-func (r Rebuilder) sayProgress(f *followed, s *v1alpha1.StatefulPod, progress rebuild.Progress) {
+// printProgress prints each new message, but not one that differs only in its numbers.
+func (r Rebuilder) printProgress(f *trackedRebuild, s *v1alpha1.StatefulPod, progress rebuild.Progress) {
 	withoutDigits := func(c rune) rune {
 		if c >= '0' && c <= '9' {
 			return -1
 		}
 		return c
 	}
-	isNew := strings.Map(withoutDigits, withCode(progress)) != strings.Map(withoutDigits, withCode(f.last))
+	isNew := strings.Map(withoutDigits, messageWithCode(progress)) != strings.Map(withoutDigits, messageWithCode(f.last))
 	f.last = progress
 	if isNew && progress.State != rebuild.Unread {
-		r.say("%s: %s: %s", f.pod, statefulpod.RebuildPhase(s), withCode(progress))
+		r.printLine("%s: %s: %s", f.pod, statefulpod.RebuildPhase(s), messageWithCode(progress))
 	}
 }
 
-// conclude says how a rebuild has ended. It returns an error unless that is what the person wanted.
-func (r Rebuilder) conclude(f *followed, s *v1alpha1.StatefulPod, progress rebuild.Progress) error {
+// reportEnd prints how a rebuild has ended. It returns an error unless that is the result that the user requested.
+func (r Rebuilder) reportEnd(f *trackedRebuild, s *v1alpha1.StatefulPod, progress rebuild.Progress) error {
 	if s != nil && s.Spec.Rebuild != nil && s.Spec.Rebuild.ID == f.id {
 		if kept := statefulpod.RebuildStatus(s).KeptVolumes; len(kept) > 0 {
-			r.say("%s: its new PV %s is kept with the reclaim policy Retain, until you delete it", f.pod, strings.Join(kept, ", "))
+			r.printLine("%s: its new PV %s is kept with the reclaim policy Retain, until you delete it", f.pod, strings.Join(kept, ", "))
 		}
 	}
 	switch {
 	case progress.State == rebuild.Canceled && f.refusal != "":
 		return fmt.Errorf("%s is not rebuilt, and keeps its volumes: %s", f.pod, f.refusal)
 	case progress.State == rebuild.Canceled && r.Cancel:
-		r.say("%s: its rebuild is canceled, and it has the volumes that it had before", f.pod)
+		r.printLine("%s: its rebuild is canceled, and it has the volumes that it had before", f.pod)
 	case progress.State == rebuild.Completed && r.Cancel:
 		return fmt.Errorf("%s had caught up first, and its old volumes are released; there is no way back", f.pod)
 	case progress.State == rebuild.Completed:
-		r.say("%s %s", f.pod, progress.Message)
+		r.printLine("%s %s", f.pod, progress.Message)
 	default:
 		return fmt.Errorf("%s: %s", f.pod, progress.Message)
 	}

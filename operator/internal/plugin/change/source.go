@@ -11,20 +11,22 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// source is the object in which users write what they want of a set: the LiStatefulSet itself, or a guarded workload.
+// source is the object in which users write a set's desired state: the LiStatefulSet itself, or a guarded workload.
 type source interface {
-	pause(ctx context.Context, mode any) error
-	restart(ctx context.Context, pods []string) error
-	history(ctx context.Context) ([]earlier, error)
-	// undo returns what the person has to know besides.
-	undo(ctx context.Context, to earlier) (string, error)
+	// setPaused sets the pause mode. nil removes it.
+	setPaused(ctx context.Context, mode any) error
+	// restartPods restarts the named pods, or all if none is named.
+	restartPods(ctx context.Context, pods []string) error
+	listRevisions(ctx context.Context) ([]pastRevision, error)
+	// rollBack rolls back to a revision, and returns a further note for the user.
+	rollBack(ctx context.Context, to pastRevision) (string, error)
 	cancelUndo(ctx context.Context) error
 
-	live(ctx context.Context) (client.Object, error)
-	// blank is an empty object of its kind, and the kind of patch that kubectl sends for it.
-	blank() (client.Object, types.PatchType)
-	// supposed is what the set would be if the live object were edited so.
-	supposed(live, edited client.Object, history []earlier) (report.Edit, error)
+	liveObject(ctx context.Context) (client.Object, error)
+	// emptyObject returns an empty object of the source's kind, and the type of patch that kubectl sends for it.
+	emptyObject() (client.Object, types.PatchType)
+	// simulateEdit returns the set as it would be if the live object were replaced by the edited one.
+	simulateEdit(live, edited client.Object, history []pastRevision) (report.Edit, error)
 }
 
 func (e Editor) sourceOf(set *snapshot.Set) source {

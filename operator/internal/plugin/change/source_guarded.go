@@ -25,8 +25,8 @@ type guardedSource struct {
 	set *snapshot.Set
 }
 
-// statefulSet reads it. Other kinds have fields that Assent does not know.
-func (s guardedSource) statefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
+// getStatefulSet reads the guarded StatefulSet. It fails for other kinds of workload, whose fields Assent does not know.
+func (s guardedSource) getStatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	if set := s.set.LiStatefulSet; guard.IsGroup(set) {
 		return nil, fmt.Errorf("%s is pods that Policy %s selects, and Assent holds only their drains; %s rolls and scales them, so make the change there",
 			set.Name, set.Spec.Policy, guard.Maker(set))
@@ -38,7 +38,7 @@ func (s guardedSource) statefulSet(ctx context.Context) (*appsv1.StatefulSet, er
 	return o, s.Client.Get(ctx, client.ObjectKeyFromObject(s.set), o)
 }
 
-func (s guardedSource) pause(ctx context.Context, mode any) error {
+func (s guardedSource) setPaused(ctx context.Context, mode any) error {
 	if mode != nil && guard.Observes(s.set.LiStatefulSet) {
 		return fmt.Errorf("policy %s has mode Observe, so nothing of %s can be paused; write mode: Enforce first", s.set.Spec.Policy, s.set.Name)
 	}
@@ -54,14 +54,14 @@ func (s guardedSource) pause(ctx context.Context, mode any) error {
 	o.SetKind(owner.Kind)
 	o.SetNamespace(s.set.Namespace)
 	o.SetName(owner.Name)
-	return s.patch(ctx, o, annotations(object{guard.Option("paused"): mode}))
+	return s.mergePatch(ctx, o, annotationsPatch(object{guard.Option("paused"): mode}))
 }
 
-func (s guardedSource) restart(ctx context.Context, pods []string) error {
+func (s guardedSource) restartPods(ctx context.Context, pods []string) error {
 	if len(pods) > 0 {
-		return s.evict(ctx, pods)
+		return s.evictPods(ctx, pods)
 	}
-	o, err := s.statefulSet(ctx)
+	o, err := s.getStatefulSet(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -69,13 +69,13 @@ func (s guardedSource) restart(ctx context.Context, pods []string) error {
 		return errors.New("spec.updateStrategy is OnDelete, so no pod would restart; write RollingUpdate there first")
 	}
 	// The annotation of kubectl rollout restart.
-	mark := annotations(object{"kubectl.kubernetes.io/restartedAt": s.Now.UTC().Format(time.RFC3339Nano)})
-	return s.patch(ctx, o, object{"spec": object{"template": mark}})
+	mark := annotationsPatch(object{"kubectl.kubernetes.io/restartedAt": s.Now.UTC().Format(time.RFC3339Nano)})
+	return s.mergePatch(ctx, o, object{"spec": object{"template": mark}})
 }
 
-// history are its ControllerRevisions.
-func (s guardedSource) history(ctx context.Context) ([]earlier, error) {
-	o, err := s.statefulSet(ctx)
+// listRevisions returns the StatefulSet's ControllerRevisions.
+func (s guardedSource) listRevisions(ctx context.Context) ([]pastRevision, error) {
+	o, err := s.getStatefulSet(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -83,35 +83,37 @@ func (s guardedSource) history(ctx context.Context) ([]earlier, error) {
 	if err := s.Client.List(ctx, list, client.InNamespace(o.Namespace), client.MatchingLabels(o.Spec.Selector.MatchLabels)); err != nil {
 		return nil, err
 	}
-	var all []earlier
+	var all []pastRevision
 	for i := range list.Items {
 		if r := &list.Items[i]; metav1.IsControlledBy(r, o) {
-			all = append(all, earlier{r.Name, r.CreationTimestamp.Time, r.Data.Raw})
+			all = append(all, pastRevision{r.Name, r.CreationTimestamp.Time, r.Data.Raw})
 		}
 	}
 	return all, nil
 }
 
-// undo sends the patch that kubectl rollout undo sends.
-func (s guardedSource) undo(ctx context.Context, to earlier) (string, error) {
+// rollBack sends the patch that kubectl rollout undo sends.
+func (s guardedSource) rollBack(ctx context.Context, to pastRevision) (string, error) {
 	o := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: s.set.Namespace, Name: s.set.Name}}
 	return "", s.Client.Patch(ctx, o, client.RawPatch(types.StrategicMergePatchType, to.template))
 }
 
 func (s guardedSource) cancelUndo(ctx context.Context) error {
-	if _, err := s.statefulSet(ctx); err != nil {
+	if _, err := s.getStatefulSet(ctx); err != nil {
 		return err
 	}
 	return errors.New("--cancel: an undo of a StatefulSet has changed its template; apply the template that you want, or give --to")
 }
 
-func (s guardedSource) live(ctx context.Context) (client.Object, error) { return s.statefulSet(ctx) }
+func (s guardedSource) liveObject(ctx context.Context) (client.Object, error) {
+	return s.getStatefulSet(ctx)
+}
 
-func (guardedSource) blank() (client.Object, types.PatchType) {
+func (guardedSource) emptyObject() (client.Object, types.PatchType) {
 	return &appsv1.StatefulSet{}, types.StrategicMergePatchType
 }
 
-func (s guardedSource) supposed(live, edited client.Object, history []earlier) (report.Edit, error) {
+func (s guardedSource) simulateEdit(live, edited client.Object, history []pastRevision) (report.Edit, error) {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(edited)
 	if err != nil {
 		return report.Edit{}, err

@@ -18,14 +18,14 @@ type ownSource struct {
 }
 
 func (s ownSource) patchSpec(ctx context.Context, spec object) error {
-	return s.patch(ctx, s.set.DeepCopy(), object{"spec": spec})
+	return s.mergePatch(ctx, s.set.DeepCopy(), object{"spec": spec})
 }
 
-func (s ownSource) pause(ctx context.Context, mode any) error {
+func (s ownSource) setPaused(ctx context.Context, mode any) error {
 	return s.patchSpec(ctx, object{"paused": mode})
 }
 
-func (s ownSource) restart(ctx context.Context, pods []string) error {
+func (s ownSource) restartPods(ctx context.Context, pods []string) error {
 	indices, err := indicesOf(s.set, pods)
 	if err != nil {
 		return err
@@ -33,30 +33,30 @@ func (s ownSource) restart(ctx context.Context, pods []string) error {
 	return s.patchSpec(ctx, object{"restart": object{"id": s.Now.UTC().Format("20060102-150405.000"), "indices": indices}})
 }
 
-func (s ownSource) history(context.Context) ([]earlier, error) {
-	var all []earlier
+func (s ownSource) listRevisions(context.Context) ([]pastRevision, error) {
+	var all []pastRevision
 	for i := range s.set.Revisions {
 		r := &s.set.Revisions[i]
-		all = append(all, earlier{r.Name, r.CreationTimestamp.Time, r.Spec.Template.Raw})
+		all = append(all, pastRevision{r.Name, r.CreationTimestamp.Time, r.Spec.Template.Raw})
 	}
 	return all, nil
 }
 
-func (s ownSource) undo(ctx context.Context, to earlier) (string, error) {
-	return " Edits of spec.template have no effect until you run: " + s.Shell.Kubectl(s.set.Namespace, "assent", "undo", s.set.Name, "--cancel"),
-		s.patchSpec(ctx, object{"revision": to.name})
+func (s ownSource) rollBack(ctx context.Context, to pastRevision) (string, error) {
+	note := " Edits of spec.template have no effect until you run: " + s.Shell.Kubectl(s.set.Namespace, "assent", "undo", s.set.Name, "--cancel")
+	return note, s.patchSpec(ctx, object{"revision": to.name})
 }
 
 func (s ownSource) cancelUndo(ctx context.Context) error {
 	return s.patchSpec(ctx, object{"revision": nil})
 }
 
-func (s ownSource) live(context.Context) (client.Object, error) { return s.set.DeepCopy(), nil }
+func (s ownSource) liveObject(context.Context) (client.Object, error) { return s.set.DeepCopy(), nil }
 
-func (ownSource) blank() (client.Object, types.PatchType) {
+func (ownSource) emptyObject() (client.Object, types.PatchType) {
 	return &v1alpha1.LiStatefulSet{}, types.MergePatchType
 }
 
-func (s ownSource) supposed(_, edited client.Object, _ []earlier) (report.Edit, error) {
+func (s ownSource) simulateEdit(_, edited client.Object, _ []pastRevision) (report.Edit, error) {
 	return report.Edit{Set: s.set, Edited: edited.(*v1alpha1.LiStatefulSet)}, nil
 }

@@ -22,13 +22,13 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// switchPatience is how long the API server has to take up the patched bindings.
-const switchPatience = time.Minute
+// bindingsTimeout is how long the command waits for the API server to enforce the patched bindings.
+const bindingsTimeout = time.Minute
 
-// Suspend leaves all guarded sets to Kubernetes. It needs neither the operator nor the ACM, and may be run again.
-// The text says what was done, also beside an error.
+// Suspend leaves all guarded sets to Kubernetes. It needs neither the operator nor the ACM, and may be run again. The message says what was
+// done, even if there is an error.
 func (e Editor) Suspend(ctx context.Context) (string, error) {
-	// The operator begins to clean up as soon as the bindings are patched, so the report is of the time before.
+	// The operator begins to clean up as soon as the bindings are patched, so the sets are read first.
 	sets, _, err := (&snapshot.Cluster{Client: e.Client}).Sets(ctx, "")
 	if err := e.switchBindings(ctx, admissionregistrationv1.Audit); err != nil {
 		return "", err
@@ -76,14 +76,14 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 		return fmt.Errorf("no ValidatingAdmissionPolicyBinding has the label %s: Assent is not installed, or its admission policies are of an earlier release; "+
 			"check --context, or apply config/all", v1alpha1.LabelSuspendable)
 	}
-	// The binding that answers the probe goes last, so the probe speaks for all.
+	// The binding that the probe tests is patched last, so a successful probe covers all bindings.
 	for _, last := range []bool{false, true} {
 		for i := range bindings {
 			b := &bindings[i]
 			if strings.Contains(b.Spec.PolicyName, "assent-suspension") != last {
 				continue
 			}
-			if err := e.patch(ctx, b, object{"spec": object{"validationActions": []any{action}}}); err != nil {
+			if err := e.mergePatch(ctx, b, object{"spec": object{"validationActions": []any{action}}}); err != nil {
 				return withAdminHint(fmt.Errorf("patching the binding %s; run the command again to finish: %w", b.Name, err))
 			}
 		}
@@ -92,7 +92,7 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 		return nil
 	}
 	wanted := action == admissionregistrationv1.Audit
-	err = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, switchPatience, true, func(ctx context.Context) (bool, error) {
+	err = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, bindingsTimeout, true, func(ctx context.Context) (bool, error) {
 		suspended, err := kube.Probes(e.Client).Suspended(ctx, metav1.NamespaceDefault)
 		return suspended == wanted, err
 	})
@@ -116,18 +116,18 @@ func (e Editor) releasePods(ctx context.Context, set *snapshot.Set) (needs []str
 	if err := e.Client.List(ctx, pods, client.InNamespace(set.Namespace), client.MatchingLabels{v1alpha1.LabelSet: set.Name}); err != nil {
 		return nil, fmt.Errorf("listing the pods of %s/%s: %w", set.Namespace, set.Name, err)
 	}
-	woken := false
+	changedOne := false
 	for i := range pods.Items {
 		pod := &pods.Items[i]
-		asked := pod.Annotations[v1alpha1.AnnotationNeeds]
-		if asked == "" && (woken || pod.DeletionTimestamp != nil) {
+		podNeeds := pod.Annotations[v1alpha1.AnnotationNeeds]
+		if podNeeds == "" && (changedOne || pod.DeletionTimestamp != nil) {
 			continue
 		}
-		if asked != "" {
-			needs = append(needs, fmt.Sprintf("a preparation of %s is called off, so check that member: %.300s", pod.Name, asked))
+		if podNeeds != "" {
+			needs = append(needs, fmt.Sprintf("a preparation of %s is called off, so check that member: %.300s", pod.Name, podNeeds))
 		}
-		failed := e.patch(ctx, pod, annotations(object{v1alpha1.AnnotationNeeds: nil, v1alpha1.AnnotationAbandoned: e.Now.UTC().Format(time.RFC3339Nano)}))
-		woken = woken || failed == nil
+		failed := e.mergePatch(ctx, pod, annotationsPatch(object{v1alpha1.AnnotationNeeds: nil, v1alpha1.AnnotationAbandoned: e.Now.UTC().Format(time.RFC3339Nano)}))
+		changedOne = changedOne || failed == nil
 		if client.IgnoreNotFound(failed) != nil {
 			err = errors.Join(err, fmt.Errorf("annotating pod %s/%s: %w", pod.Namespace, pod.Name, failed))
 		}

@@ -17,7 +17,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// StartTrial creates a planned Policy. It returns the rest of a sentence about the application.
+// StartTrial creates a planned Policy. It returns a message that follows the application's name.
 func (e Editor) StartTrial(ctx context.Context, planned *v1alpha1.Policy) (string, error) {
 	err := e.Client.Create(ctx, planned.DeepCopy())
 	if apierrors.IsAlreadyExists(err) {
@@ -34,7 +34,7 @@ func (e Editor) StartTrial(ctx context.Context, planned *v1alpha1.Policy) (strin
 
 // EnforceTrial switches a Policy of the trial to mode Enforce.
 func (e Editor) EnforceTrial(ctx context.Context, read *v1alpha1.Policy) error {
-	return e.whileUnedited(ctx, read, func(stored *v1alpha1.Policy) error {
+	return e.writeUnlessEdited(ctx, read, func(stored *v1alpha1.Policy) error {
 		next := stored.DeepCopy()
 		Enforce(next)
 		return e.Client.Patch(ctx, next, client.MergeFromWithOptions(stored, client.MergeFromWithOptimisticLock{}))
@@ -46,7 +46,7 @@ func (e Editor) EndTrial(ctx context.Context, read *v1alpha1.Policy) (whyItStays
 	if read.Generation > 1 {
 		return "somebody has edited it", nil
 	}
-	// Steps would wait for a Policy that is named and gone.
+	// If a set named a deleted Policy, its steps would wait for that Policy.
 	named, err := e.isNamed(ctx, read)
 	if err != nil {
 		return "", err
@@ -54,7 +54,7 @@ func (e Editor) EndTrial(ctx context.Context, read *v1alpha1.Policy) (whyItStays
 	if named {
 		return "a set names it as its policy", nil
 	}
-	err = e.whileUnedited(ctx, read, func(stored *v1alpha1.Policy) error {
+	err = e.writeUnlessEdited(ctx, read, func(stored *v1alpha1.Policy) error {
 		return e.Client.Delete(ctx, stored, client.Preconditions{ResourceVersion: &stored.ResourceVersion})
 	})
 	return "", client.IgnoreNotFound(err)
@@ -62,16 +62,22 @@ func (e Editor) EndTrial(ctx context.Context, read *v1alpha1.Policy) (whyItStays
 
 // isNamed reports whether a workload's label or a LiStatefulSet names the Policy.
 func (e Editor) isNamed(ctx context.Context, p *v1alpha1.Policy) (bool, error) {
-	labeled, sets, in := &appsv1.StatefulSetList{}, &v1alpha1.LiStatefulSetList{}, client.InNamespace(p.Namespace)
-	if err := errors.Join(e.Client.List(ctx, labeled, in, client.MatchingLabels{v1alpha1.LabelPolicy: p.Name}), e.Client.List(ctx, sets, in)); err != nil {
+	labeled := &appsv1.StatefulSetList{}
+	sets := &v1alpha1.LiStatefulSetList{}
+	in := client.InNamespace(p.Namespace)
+	if err := errors.Join(
+		e.Client.List(ctx, labeled, in, client.MatchingLabels{v1alpha1.LabelPolicy: p.Name}),
+		e.Client.List(ctx, sets, in),
+	); err != nil {
 		return false, fmt.Errorf("listing the sets of Policy %s: %w", p.Name, err)
 	}
-	names := func(s v1alpha1.LiStatefulSet) bool { return s.Spec.Policy == p.Name && !guard.Targeted(&s) }
-	return len(labeled.Items) > 0 || slices.ContainsFunc(sets.Items, names), nil
+	namesPolicy := func(s v1alpha1.LiStatefulSet) bool { return s.Spec.Policy == p.Name && !guard.Targeted(&s) }
+	return len(labeled.Items) > 0 || slices.ContainsFunc(sets.Items, namesPolicy), nil
 }
 
-// whileUnedited repeats a write that conflicts with the operator's writes of the status. It gives up if the spec has changed.
-func (e Editor) whileUnedited(ctx context.Context, read *v1alpha1.Policy, write func(stored *v1alpha1.Policy) error) error {
+// writeUnlessEdited calls write, and retries after a conflict with the operator's status updates. It fails if the Policy's spec has changed
+// since it was read.
+func (e Editor) writeUnlessEdited(ctx context.Context, read *v1alpha1.Policy, write func(stored *v1alpha1.Policy) error) error {
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		stored := &v1alpha1.Policy{}
 		if err := e.Client.Get(ctx, client.ObjectKeyFromObject(read), stored); err != nil {
@@ -119,9 +125,9 @@ func (e Editor) IsReleased(ctx context.Context, namespace string, names []string
 	return true, nil
 }
 
-// EnforceNamed is guard for an application that has its policy already. If that is a Policy of a trial, it is enforced even while the
-// ACM does not see the members; the API server then warns. The sentence is empty unless the policy has mode Observe.
-func (e Editor) EnforceNamed(ctx context.Context, key client.ObjectKey) (said string, switched bool, err error) {
+// EnforceNamed handles the guard command for an application that already has its policy. It enforces a Policy of a trial, even while the ACM
+// does not see the members; the API server then warns. The message is empty unless the policy has mode Observe.
+func (e Editor) EnforceNamed(ctx context.Context, key client.ObjectKey) (message string, switched bool, err error) {
 	p := &v1alpha1.Policy{}
 	err = e.Client.Get(ctx, key, p)
 	switch {
@@ -137,7 +143,7 @@ func (e Editor) EnforceNamed(ctx context.Context, key client.ObjectKey) (said st
 	return "", false, nil
 }
 
-// EnforceCommand switches any Policy to mode Enforce.
+// EnforceCommand returns the kubectl command that switches a Policy to mode Enforce.
 func (e Editor) EnforceCommand(p *v1alpha1.Policy) string {
 	return e.Shell.Kubectl(p.Namespace, "patch", "policies.assent.dev", p.Name, "--type=merge", "-p", `{"spec":{"mode":"Enforce"}}`)
 }

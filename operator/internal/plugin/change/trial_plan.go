@@ -23,8 +23,8 @@ const (
 // annotationACM names the ACM of a StatefulSet.
 const annotationACM = "assent.dev/acm"
 
-// InTrial reports whether the Policy belongs to a trial that still runs. One that has been enforced is its team's from then on,
-// whichever mode the team gives it.
+// InTrial reports whether the Policy belongs to a running trial. Once it has been enforced it belongs to its team, whichever mode the team
+// sets later.
 func InTrial(p *v1alpha1.Policy) bool {
 	return p.Labels[v1alpha1.LabelTrial] == trialRunning && p.Spec.Mode == v1alpha1.PolicyObserve
 }
@@ -56,7 +56,7 @@ func PlanTrial(in scan.Input, applications []scan.Application) TrialPlan {
 	}
 	for i := range applications {
 		a := &applications[i]
-		if podsOf(a) < 2 {
+		if countPods(a) < 2 {
 			plan.SinglePods++
 			continue
 		}
@@ -74,7 +74,7 @@ func PlanTrial(in scan.Input, applications []scan.Application) TrialPlan {
 	return plan
 }
 
-func podsOf(a *scan.Application) int {
+func countPods(a *scan.Application) int {
 	pods := 0
 	for _, s := range a.Sets {
 		pods += s.Replicas
@@ -82,7 +82,7 @@ func podsOf(a *scan.Application) int {
 	return pods
 }
 
-// whyNoTrial is empty if the application can get a new Policy.
+// whyNoTrial returns why the application gets no trial Policy, or "" if it gets one.
 func whyNoTrial(n *scan.Namespace, a *scan.Application) string {
 	at := slices.IndexFunc(n.Policies, func(p v1alpha1.Policy) bool { return p.Name == a.Plan.Policy })
 	switch {
@@ -100,7 +100,8 @@ func whyNoTrial(n *scan.Namespace, a *scan.Application) string {
 	for i := range n.Sets {
 		s := &n.Sets[i]
 		// A Policy's mode counts only for sets of the Policy's ACM, so this set would be held.
-		if acm := s.Annotations[annotationACM]; acm != "" && acm != "default" && slices.Contains(a.Names(), s.Name) {
+		acm := s.Annotations[annotationACM]
+		if acm != "" && acm != "default" && slices.Contains(a.Names(), s.Name) {
 			return fmt.Sprintf("is left alone: %s names the ACM %s; write a Policy with that spec.acm and mode: Observe", s.Name, acm)
 		}
 	}
@@ -111,8 +112,8 @@ func onlyStatefulSets(a *scan.Application) bool {
 	return !slices.ContainsFunc(a.Sets, func(s scan.Set) bool { return s.Kind != "" })
 }
 
-// SelectInsteadOfLabel replaces the labels in the applications' plans by Policies that select their StatefulSets. In a chart, the value
-// for a StatefulSet's labels may change its pod template too. It leaves a plan alone that builds on a policy of the team's.
+// SelectInsteadOfLabel replaces the labels in the applications' plans by Policies that select their StatefulSets. In a chart, the value for a
+// StatefulSet's labels may change its pod template too. A plan that uses one of the team's own policies is not changed.
 func SelectInsteadOfLabel(applications []scan.Application, policies guard.Policies) {
 	taken := map[string]bool{}
 	for i := range policies {
@@ -125,11 +126,12 @@ func SelectInsteadOfLabel(applications []scan.Application, policies guard.Polici
 			continue
 		}
 		a.Plan.Create = selectingPolicy(a, taken)
-		a.Plan.Policy, a.Plan.Label = a.Plan.Create.Name, false
+		a.Plan.Policy = a.Plan.Create.Name
+		a.Plan.Label = false
 	}
 }
 
-// selectingPolicy returns a Policy that guards the application without a label. It adds its namespace and name to those that are taken.
+// selectingPolicy returns a Policy that guards the application without a label. It adds the Policy's namespace and name to taken.
 func selectingPolicy(a *scan.Application, taken map[string]bool) *v1alpha1.Policy {
 	p := a.Plan.Create.DeepCopy()
 	if p == nil {
@@ -155,7 +157,8 @@ func selectingPolicy(a *scan.Application, taken map[string]bool) *v1alpha1.Polic
 	return p
 }
 
-// freePolicyName has a suffix, since a Policy called redis would take the bundle's place for the whole namespace.
+// freePolicyName returns a name that is not taken. The name always has a suffix, since a Policy called redis would replace the bundle's policy
+// for the whole namespace.
 func freePolicyName(namespace, wanted string, taken map[string]bool) string {
 	const maxLength = 63
 	stem := strings.ReplaceAll(strings.TrimSuffix(wanted, "-guard"), ".", "-")
@@ -172,7 +175,7 @@ func freePolicyName(namespace, wanted string, taken map[string]bool) string {
 	}
 }
 
-// WhyNotEnforced is empty if the ACM sees the members of all applications that a Policy of the trial decides about.
+// WhyNotEnforced returns why a Policy of the trial cannot be enforced yet, or "" if the ACM sees the members of all its applications.
 func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy) string {
 	for i := range trial.Applications {
 		a := &trial.Applications[i]
@@ -189,8 +192,8 @@ func Enforce(p *v1alpha1.Policy) {
 	metav1.SetMetaDataLabel(&p.ObjectMeta, v1alpha1.LabelTrial, trialEnforced)
 }
 
-// TrialManifests returns copies of those Policies that a trial has written, in either mode, without what the cluster has added.
-// So a file that is printed again still has all of them.
+// TrialManifests returns copies of the Policies that a trial has created, without the fields that the cluster has added. It includes enforced
+// ones, so that a file that is printed again still has all of them.
 func TrialManifests(policies guard.Policies) []*v1alpha1.Policy {
 	var manifests []*v1alpha1.Policy
 	for i := range policies {

@@ -31,8 +31,8 @@ func scanOf(t *testing.T, n *scan.Namespace) (scan.Input, []scan.Application) {
 	t.Helper()
 	systems, err := scan.Shipped()
 	require.NoError(t, err)
-	in := scan.Input{Namespaces: map[string]*scan.Namespace{"shop": n}, NoStandIns: true}
-	return in, scan.Make(in, systems, cause.Shell{}, scan.Wish{}).Applications
+	in := scan.Input{Namespaces: map[string]*scan.Namespace{"shop": n}, StandInsUnknown: true}
+	return in, scan.Make(in, systems, cause.Shell{}, scan.Request{}).Applications
 }
 
 func TestPlanTrial(t *testing.T) {

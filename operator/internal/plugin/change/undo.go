@@ -17,58 +17,64 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// earlier is a revision that a set may go back to.
-type earlier struct {
-	name string
-	made time.Time
-	// template is a pod template, of a StatefulSet within a patch.
+// pastRevision is a revision that a set can be rolled back to.
+type pastRevision struct {
+	name    string
+	created time.Time
+	// template is the pod template. For a StatefulSet it is wrapped in a patch.
 	template []byte
 }
 
-// Undo goes back to a revision. Without a name it calls off the rollout that is under way. It never guesses after a finished rollout:
-// the revision before may be a canary's that was given up.
+// Undo rolls the set back to a revision. Without a name, it reverts the rollout that is in progress. It never guesses after a finished
+// rollout: the previous revision may be that of an abandoned canary.
 func (e Editor) Undo(ctx context.Context, set *snapshot.Set, to string) (string, error) {
-	if to == "" && set.Behind() {
+	if to == "" && set.StatusIsStale() {
 		return "", errors.New("the operator has not seen the newest edit yet, so nobody knows what to go back to; try again, or give --to")
 	}
 	from := e.sourceOf(set)
-	all, err := from.history(ctx)
+	all, err := from.listRevisions(ctx)
 	if err != nil {
 		return "", err
 	}
 	problem := fmt.Sprintf("--to: %s has no revision %.80q", set.Name, to)
-	if status := set.Status; to == "" && status.CurrentRevision != status.UpdateRevision {
-		to, problem = status.CurrentRevision, set.Name+" has no revision left that all its pods had"
-	} else if to == "" && slices.ContainsFunc(set.Steps(), func(s cause.Step) bool { return s.Operation.Spec.Cause == v1alpha1.CauseRestart }) {
-		return "", fmt.Errorf("%s restarts, and a restart has no revision to go back to; to hold it: %s", set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name))
-	} else if to == "" {
-		problem = "no rollout of " + set.Name + " is under way"
+	if to == "" {
+		isRestart := func(s cause.Step) bool { return s.Operation.Spec.Cause == v1alpha1.CauseRestart }
+		switch {
+		case set.Status.CurrentRevision != set.Status.UpdateRevision:
+			to = set.Status.CurrentRevision
+			problem = set.Name + " has no revision left that all its pods had"
+		case slices.ContainsFunc(set.Steps(), isRestart):
+			return "", fmt.Errorf("%s restarts, and a restart has no revision to go back to; to hold it: %s", set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name))
+		default:
+			problem = "no rollout of " + set.Name + " is under way"
+		}
 	}
-	at := slices.IndexFunc(all, func(r earlier) bool { return r.name == to })
+	at := slices.IndexFunc(all, func(r pastRevision) bool { return r.name == to })
 	if at < 0 {
-		return "", errors.New(problem + e.choices(set, all))
+		return "", errors.New(problem + e.listUndoCommands(set, all))
 	}
-	said := fmt.Sprintf("%s goes back to %s %s.", set.Name, to, asAllowed(set, v1alpha1.HeldRollouts))
-	besides, err := from.undo(ctx, all[at])
-	return said + besides, err
+	message := fmt.Sprintf("%s goes back to %s %s.", set.Name, to, describeApproval(set, v1alpha1.HeldRollouts))
+	note, err := from.rollBack(ctx, all[at])
+	return message + note, err
 }
 
-// choices has a command for each other revision, the newest first.
-func (e Editor) choices(set *snapshot.Set, all []earlier) string {
-	all = slices.DeleteFunc(all, func(r earlier) bool { return r.name == set.Status.UpdateRevision })
+// listUndoCommands returns the end of an error message, with an undo command for each other revision, the newest first.
+func (e Editor) listUndoCommands(set *snapshot.Set, all []pastRevision) string {
+	all = slices.DeleteFunc(all, func(r pastRevision) bool { return r.name == set.Status.UpdateRevision })
 	if len(all) == 0 {
 		return "; it has no other revision"
 	}
-	slices.SortFunc(all, func(a, b earlier) int { return b.made.Compare(a.made) })
+	slices.SortFunc(all, func(a, b pastRevision) int { return b.created.Compare(a.created) })
 	text := "; choose a revision:"
 	for _, r := range all {
 		command := e.Shell.Kubectl(set.Namespace, "assent", "undo", set.Name, "--to="+r.name)
-		text += fmt.Sprintf("\n  %s  # %s old, %q", command, duration.HumanDuration(max(0, e.Now.Sub(r.made))), images(r.template))
+		text += fmt.Sprintf("\n  %s  # %s old, %q", command, duration.HumanDuration(max(0, e.Now.Sub(r.created))), imagesOf(r.template))
 	}
 	return text
 }
 
-func images(template []byte) string {
+// imagesOf returns the images of a pod template, which may be wrapped in a StatefulSet's patch.
+func imagesOf(template []byte) string {
 	var t struct {
 		Spec struct {
 			Containers []corev1.Container
@@ -85,7 +91,7 @@ func images(template []byte) string {
 	return strings.Join(names, ", ")
 }
 
-// CancelUndo lets spec.template count again.
+// CancelUndo removes spec.revision, so that the set follows spec.template again.
 func (e Editor) CancelUndo(ctx context.Context, set *snapshot.Set) (string, error) {
 	if err := e.sourceOf(set).cancelUndo(ctx); err != nil {
 		return "", err

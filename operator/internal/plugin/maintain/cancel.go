@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
-// Cancel gives all nodes back and forgets the upgrade. A node whose command has begun stays cordoned: nobody knows its state.
+// Cancel gives all nodes back, and deletes the upgrade's state. A node whose command has begun stays cordoned, since its condition is unknown.
 func (u *Upgrade) Cancel(ctx context.Context) error {
 	out := newProgress(u)
 	l, err := u.acquireLease(ctx, out)
@@ -27,10 +27,11 @@ func (u *Upgrade) Cancel(ctx context.Context) error {
 	if err := errors.Join(err, l.releaseLease(ctx, err == nil)); err != nil {
 		return err
 	}
-	out.report(upgrade.Event{Kind: eventEnded, Text: "The upgrade is canceled."})
+	out.reportEvent(upgrade.Event{Kind: eventEnded, Text: "The upgrade is canceled."})
 	return nil
 }
 
+// abandonNodes removes the upgrade from all its nodes. It fails if there is no upgrade.
 func (l *lease) abandonNodes(ctx context.Context, out *progress) error {
 	state := ptr.Deref(l.storedState(), upgrade.State{})
 	nodes, err := l.listMembers(ctx, state.Members)
@@ -43,7 +44,9 @@ func (l *lease) abandonNodes(ctx context.Context, out *progress) error {
 		}
 		return upgrade.Member{}
 	}
-	nodes = slices.DeleteFunc(nodes, func(n corev1.Node) bool { return memberOf(n).UID == "" && !l.Selector.Matches(labels.Set(n.Labels)) })
+	nodes = slices.DeleteFunc(nodes, func(n corev1.Node) bool {
+		return memberOf(n).UID == "" && !l.Selector.Matches(labels.Set(n.Labels))
+	})
 	if err := l.refuseOverlap(ctx, nodes); err != nil {
 		return err
 	}
@@ -68,6 +71,7 @@ func (l *lease) abandonNodes(ctx context.Context, out *progress) error {
 	return nil
 }
 
+// abandonNode removes the upgrade from one node, and reports what becomes of the node.
 func (l *lease) abandonNode(ctx context.Context, out *progress, n *corev1.Node, record upgrade.Record, stage upgrade.Stage) error {
 	next := upgrade.AbandonedNode(n, record, stage.CommandBegan())
 	if !reflect.DeepEqual(next, n) {
@@ -84,7 +88,7 @@ func (l *lease) abandonNode(ctx context.Context, out *progress, n *corev1.Node, 
 		event.Text = "stays cordoned, since its command has begun. Once it is well: kubectl uncordon " + n.Name
 	}
 	if stage.Taken() {
-		out.report(event)
+		out.reportEvent(event)
 	}
 	return nil
 }

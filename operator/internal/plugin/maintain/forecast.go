@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
-// Times are the user's estimates: nothing in the cluster knows them.
+// Times are the user's estimates. They cannot be read from the cluster.
 type Times struct {
 	// Pod is from a pod's deletion until its successor is available, and Node how long the command takes.
 	Pod, Node time.Duration
@@ -28,19 +28,19 @@ type forecast struct {
 	// LeastSeconds is the time that no order of the nodes can beat, and LimitedBy the reason.
 	LeastSeconds int64  `json:"leastSeconds"`
 	LimitedBy    string `json:"limitedBy"`
-	// PoliciesAsked is false while a node is out: every policy would object to the pods that are down for it.
+	// PoliciesAsked is false while a node is out: every policy would object to the pods that are down because of it.
 	PoliciesAsked bool      `json:"policiesAsked"`
 	Findings      []finding `json:"findings"`
 }
 
-// Forecast prints the waves, the least time, and what the run will meet. It changes nothing. blockers asks the policies about one
-// wave, and returns a line for each pod that would hold it. The result reports whether anything would block.
-func (u *Upgrade) Forecast(ctx context.Context, t Times, blockers func(nodes []string) ([]string, error)) (held bool, err error) {
-	nodes, resumed, err := u.left(ctx)
+// Forecast prints the waves, the minimum time, and the obstacles that the run would meet. It changes nothing. blockers previews one wave, and
+// returns a line for each pod that would block it. The result reports whether anything would block.
+func (u *Upgrade) Forecast(ctx context.Context, t Times, blockers func(nodes []string) ([]string, error)) (blocked bool, err error) {
+	nodes, resumed, err := u.remainingNodes(ctx)
 	if err != nil {
 		return false, err
 	}
-	s, err := u.survey(ctx)
+	s, err := u.readSurvey(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -48,9 +48,9 @@ func (u *Upgrade) Forecast(ctx context.Context, t Times, blockers func(nodes []s
 	for _, n := range nodes {
 		names = append(names, n.Name)
 	}
-	picker := s.picker()
+	picker := s.newPicker()
 	free, lacks := s.freePlaces(picker.Selected, names, u.MaxNodes)
-	f := forecast{Resumed: resumed, PoliciesAsked: !slices.ContainsFunc(nodes, node.taken), Findings: append([]finding{}, lacks...)}
+	f := forecast{Resumed: resumed, PoliciesAsked: !slices.ContainsFunc(nodes, node.isTaken), Findings: append([]finding{}, lacks...)}
 	f.Waves = append([][]string{}, picker.Waves(names, free)...)
 	for i, wave := range f.Waves {
 		if f.PoliciesAsked {
@@ -59,13 +59,14 @@ func (u *Upgrade) Forecast(ctx context.Context, t Times, blockers func(nodes []s
 				return false, err
 			}
 			for _, line := range lines {
-				f.Findings = append(f.Findings, blocking("%s", line))
+				f.Findings = append(f.Findings, blockingFinding("%s", line))
 			}
 		}
 		f.Findings = append(f.Findings, u.missedDeadlines(s.loadsOn(wave), t, i+1)...)
 	}
 	least, limitedBy := leastTime(s.loadsOn(names), len(names), free, t)
-	f.LeastSeconds, f.LimitedBy = int64(least.Seconds()), limitedBy
+	f.LeastSeconds = int64(least.Seconds())
+	f.LimitedBy = limitedBy
 	f.Findings = append(f.Findings, s.findingsOn(slices.Concat(f.Waves...), f.PoliciesAsked)...)
 	return anyBlocks(f.Findings), u.printForecast(f, t)
 }
@@ -107,7 +108,7 @@ func (s *survey) freePlaces(pool, pending []string, maxNodes int) (free int, fin
 	free = min(maxNodes, turn.MaxLackingNodes(len(pool))) - len(lacking)
 	needsPlace := slices.ContainsFunc(pending, func(name string) bool { return !slices.Contains(lacking, name) })
 	if free < 0 || (free == 0 && needsPlace) {
-		findings = append(findings, blocking("The pool lacks as many nodes as it may already, so the run would wait. "+
+		findings = append(findings, blockingFinding("The pool lacks as many nodes as it may already, so the run would wait. "+
 			"Cordoned, marked or not Ready: %s. Bring them back, or name them with --skip.", listNames(lacking)))
 	}
 	return max(1, free), findings
@@ -124,19 +125,19 @@ func (s *survey) findingsOn(nodes []string, settled bool) (findings []finding) {
 		findings = slices.Concat(findings, s.refusalsOn(node), s.closedPDBsOn(node, allowance), s.lostDisksOn(node))
 	}
 	if s.volumesUnknown {
-		findings = append(findings, note("Local disks are not checked, because you may not list PersistentVolumes. Ask for the ClusterRole assent-maintain."))
+		findings = append(findings, noteFinding("Local disks are not checked, because you may not list PersistentVolumes. Ask for the ClusterRole assent-maintain."))
 	}
 	return append(findings, s.roomFindings(nodes)...)
 }
 
-// loadsOn returns what the nodes ask of each of Assent's sets, and of each PDB of other pods.
+// loadsOn returns how many pods the nodes have of each of Assent's sets, and of each PDB of other pods.
 func (s *survey) loadsOn(nodes []string) []turn.Load {
 	loads := s.pool.Loads(nodes)
 	at := map[*policyv1.PodDisruptionBudget]int{}
 	for _, node := range nodes {
 		for _, r := range s.on[node] {
 			pdbs := turn.PDBsSelecting(r.Pod, s.pdbs)
-			if !s.evicts(r) || len(pdbs) != 1 || fullAllowance(pdbs[0]) <= 0 {
+			if !s.drainEvicts(r) || len(pdbs) != 1 || fullAllowance(pdbs[0]) <= 0 {
 				continue
 			}
 			pdb := pdbs[0]
@@ -158,14 +159,14 @@ func (u *Upgrade) missedDeadlines(loads []turn.Load, t Times, wave int) (finding
 	for _, l := range loads {
 		takes := time.Duration(l.Rounds(l.Pods-l.Down)) * t.Pod
 		if takes > u.Deadline {
-			findings = append(findings, blocking("%s/%s would miss the deadline in wave %d: %d pods, %d at a time, take %s. Raise --deadline, or lower --max-nodes.",
+			findings = append(findings, blockingFinding("%s/%s would miss the deadline in wave %d: %d pods, %d at a time, take %s. Raise --deadline, or lower --max-nodes.",
 				l.Namespace, l.Set, wave, l.Pods-l.Down, l.Cap, duration.HumanDuration(takes)))
 		}
 	}
 	return findings
 }
 
-// leastTime returns what no order of the nodes can beat. A pod that stays down is out for its node's command too.
+// leastTime returns a lower bound of the upgrade's duration, and what sets it. A pod that stays down is also out during its node's command.
 func leastTime(loads []turn.Load, nodes, atOnce int, t Times) (least time.Duration, limitedBy string) {
 	least = time.Duration((nodes+atOnce-1)/atOnce) * t.Node
 	limitedBy = fmt.Sprintf("%d nodes, %d at a time", nodes, atOnce)

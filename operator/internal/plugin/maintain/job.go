@@ -11,10 +11,10 @@ import (
 	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
-// longestLine is in bytes. A longer one is cut into several.
-const longestLine = 4096
+// maxLineLength is the maximum length of a line of output, in bytes. A longer one is split.
+const maxLineLength = 4096
 
-// job is a program that runs for one node.
+// job is a command that runs for one node.
 type job struct {
 	kind   upgrade.JobKind
 	cancel context.CancelFunc
@@ -25,28 +25,38 @@ type job struct {
 	mu      sync.Mutex
 	partial []byte
 	last    string
-	say     func(line string)
+	onLine  func(line string)
 }
 
-// startJob runs a program beside the loop. Of a drain, only the last line is of interest.
+// startJob runs a command in the background. It prints the command's output, except for a drain, of which only the last line is kept.
 func (r *run) startJob(ctx context.Context, a upgrade.Action) {
 	r.stopJob(a.UID)
 	ctx, cancel := context.WithCancel(ctx)
 	j := &job{kind: a.Start, cancel: cancel, done: make(chan struct{})}
 	if a.Start != upgrade.Drain {
-		j.say = func(line string) { r.progress.report(upgrade.Event{Kind: eventOutput, Node: a.Node, Text: line}) }
+		j.onLine = func(line string) {
+			r.progress.reportEvent(upgrade.Event{Kind: eventOutput, Node: a.Node, Text: line})
+		}
 	}
-	program := map[upgrade.JobKind]Program{upgrade.Drain: r.Drain, upgrade.Command: r.Exec, upgrade.Check: r.Check}[a.Start]
+	var command NodeCommand
+	switch a.Start {
+	case upgrade.Drain:
+		command = r.Drain
+	case upgrade.Command:
+		command = r.Exec
+	case upgrade.Check:
+		command = r.Check
+	}
 	r.jobs[a.UID] = j
 	go func() {
-		j.err = program(ctx, a.Node, j)
-		j.take([]byte("\n"))
+		j.err = command(ctx, a.Node, j)
+		j.appendOutput([]byte("\n"))
 		close(j.done)
-		r.wake()
+		r.triggerReconcile()
 	}()
 }
 
-// stopJob ends a node's job, if it has one, and forgets it.
+// stopJob cancels a node's job, if it has one, waits for its end, and removes it.
 func (r *run) stopJob(node types.UID) {
 	if j := r.jobs[node]; j != nil {
 		j.cancel()
@@ -55,9 +65,10 @@ func (r *run) stopJob(node types.UID) {
 	}
 }
 
-func (r *run) commandRuns() bool {
+// isCommandRunning reports whether the user's command is running for any node.
+func (r *run) isCommandRunning() bool {
 	for _, j := range r.jobs {
-		if j.kind == upgrade.Command && !j.over() {
+		if j.kind == upgrade.Command && !j.hasEnded() {
 			return true
 		}
 	}
@@ -65,14 +76,14 @@ func (r *run) commandRuns() bool {
 }
 
 func (j *job) status() upgrade.Job {
-	status := upgrade.Job{Kind: j.kind, Over: j.over(), LastLine: j.lastLine()}
+	status := upgrade.Job{Kind: j.kind, Over: j.hasEnded(), LastLine: j.lastLine()}
 	if status.Over && j.err != nil {
 		status.Failure = j.err.Error()
 	}
 	return status
 }
 
-func (j *job) over() bool {
+func (j *job) hasEnded() bool {
 	select {
 	case <-j.done:
 		return true
@@ -81,33 +92,36 @@ func (j *job) over() bool {
 	}
 }
 
-// Write takes the program's output.
+// Write receives the command's output.
 func (j *job) Write(p []byte) (int, error) {
-	j.take(p)
+	j.appendOutput(p)
 	return len(p), nil
 }
 
-func (j *job) take(p []byte) {
+// appendOutput splits the output into lines, stores the last one, and passes each to onLine.
+func (j *job) appendOutput(p []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for j.partial = append(j.partial, p...); ; {
+	j.partial = append(j.partial, p...)
+	for {
 		end := bytes.IndexByte(j.partial, '\n') + 1
-		if end == 0 && len(j.partial) < longestLine {
+		if end == 0 && len(j.partial) < maxLineLength {
 			return
 		}
-		if end == 0 || end > longestLine {
-			end = longestLine
+		if end == 0 || end > maxLineLength {
+			end = maxLineLength
 		}
 		line := strings.TrimSpace(string(j.partial[:end]))
-		if j.partial = j.partial[end:]; line == "" {
+		j.partial = j.partial[end:]
+		if line == "" {
 			continue
 		}
 		// kubectl drain repeats "evicting pod" after each error.
 		if !strings.HasPrefix(line, "evicting pod ") || j.last == "" {
 			j.last = line
 		}
-		if j.say != nil {
-			j.say(line)
+		if j.onLine != nil {
+			j.onLine(line)
 		}
 	}
 }

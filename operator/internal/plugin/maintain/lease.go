@@ -64,7 +64,7 @@ type lease struct {
 
 // acquireLease takes the selector's Lease. It fails if another run renews that, and waits for the expiry otherwise.
 func (u *Upgrade) acquireLease(ctx context.Context, out *progress) (*lease, error) {
-	l := &lease{Upgrade: u, holder: newHolder(u.Clock.Now())}
+	l := &lease{Upgrade: u, holder: newHolderIdentity(u.Clock.Now())}
 	key := u.leaseKey()
 	l.object = &coordinationv1.Lease{}
 	err := u.Client.Get(ctx, key, l.object)
@@ -90,6 +90,7 @@ func (u *Upgrade) acquireLease(ctx context.Context, out *progress) (*lease, erro
 	return l, nil
 }
 
+// awaitExpiry waits until the Lease may be taken over. It fails if the holder renews the Lease meanwhile.
 func (l *lease) awaitExpiry(ctx context.Context, out *progress) (err error) {
 	l.content, err = contentOf(l.object)
 	holder := holderOf(l.object)
@@ -108,7 +109,7 @@ func (l *lease) awaitExpiry(ctx context.Context, out *progress) (err error) {
 		if left <= 0 {
 			return nil
 		}
-		out.report(upgrade.Event{Kind: upgrade.EventWaiting, Text: "the Lease is held by " + holder + "; waiting until it is renewed or expires", Left: left})
+		out.reportEvent(upgrade.Event{Kind: upgrade.EventWaiting, Text: "the Lease is held by " + holder + "; waiting until it is renewed or expires", Left: left})
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -124,7 +125,7 @@ func (l *lease) awaitExpiry(ctx context.Context, out *progress) (err error) {
 	}
 }
 
-// writeLease fails with a conflict if the Lease has changed since it was last read or written.
+// writeLease creates or updates the Lease. It fails with a conflict if the Lease has changed since it was last read or written.
 func (l *lease) writeLease(ctx context.Context, content leaseContent, holder string) error {
 	text, err := json.Marshal(content)
 	if err != nil {
@@ -147,8 +148,8 @@ func (l *lease) writeLease(ctx context.Context, content leaseContent, holder str
 	return err
 }
 
-// whileHeld makes a write to the Lease. It returns errLeaseLost if the Lease is gone, or has another holder.
-func (l *lease) whileHeld(ctx context.Context, write func() error) error {
+// writeWhileHeld calls write, and retries after a conflict. It returns errLeaseLost if the Lease is gone, or has another holder.
+func (l *lease) writeWhileHeld(ctx context.Context, write func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
@@ -175,15 +176,15 @@ func (l *lease) storedState() *upgrade.State {
 	return l.content.State
 }
 
-// storeState also proves that this run still holds the Lease.
+// storeState writes the state to the Lease, which also proves that this run still holds it.
 func (l *lease) storeState(ctx context.Context, state upgrade.State) error {
-	return l.whileHeld(ctx, func() error {
+	return l.writeWhileHeld(ctx, func() error {
 		return l.writeLease(ctx, leaseContent{Selector: l.content.Selector, State: &state}, l.holder)
 	})
 }
 
 func (l *lease) renewLease(ctx context.Context) error {
-	return l.whileHeld(ctx, func() error { return l.writeLease(ctx, l.content, l.holder) })
+	return l.writeWhileHeld(ctx, func() error { return l.writeLease(ctx, l.content, l.holder) })
 }
 
 // keepRenewed renews the Lease until ctx ends. It returns why the run has to stop.
@@ -214,7 +215,7 @@ func (l *lease) keepRenewed(ctx context.Context) error {
 func (l *lease) releaseLease(ctx context.Context, finished bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaseTimeout)
 	defer cancel()
-	err := l.whileHeld(ctx, func() error {
+	err := l.writeWhileHeld(ctx, func() error {
 		if finished || l.content.State == nil {
 			return l.Client.Delete(ctx, l.object, client.Preconditions{ResourceVersion: &l.object.ResourceVersion})
 		}

@@ -20,30 +20,30 @@ import (
 	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
-// Upgrade is what the user asks for.
+// Upgrade holds the user's options for one upgrade.
 type Upgrade struct {
 	Client   client.Client
 	Clock    clock.Clock
 	Selector labels.Selector
-	// MaxNodes may be out at once.
+	// MaxNodes is how many nodes may be out at once.
 	MaxNodes int
 	// Deadline is how long a node may take to become empty, and to come back after its command.
 	Deadline time.Duration
-	// Reboots: a node is back only with a new boot ID.
+	// Reboots is true if a node counts as back only with a new boot ID.
 	Reboots bool
-	// Replaces: the command deletes the node, and a successor takes its place.
+	// Replaces is true if the command deletes the node, and a new node takes its place.
 	Replaces bool
 	// Skip names nodes that are taken out of the pool.
 	Skip []string
-	// Namespace has the Lease.
+	// Namespace is that of the Lease.
 	Namespace string
-	// Command is the text of the user's command. It tells a new upgrade from a resumed one.
+	// Command is the text of the user's command. A run with another text starts a new upgrade.
 	Command string
 	// DrainFlags are the user's flags for kubectl drain.
 	DrainFlags []string
 	// Drain evicts the pods that are not Assent's, and Exec is the user's command. Check is nil, or must succeed after each node.
-	Drain, Exec, Check Program
-	// Out gets a line for each change, as JSON if that is true.
+	Drain, Exec, Check NodeCommand
+	// Out receives a line for each change. JSON selects its format.
 	Out  io.Writer
 	JSON bool
 
@@ -51,8 +51,8 @@ type Upgrade struct {
 	lastSurvey *survey
 }
 
-// Program runs for one node, and writes its output to said.
-type Program func(ctx context.Context, node string, said io.Writer) error
+// NodeCommand runs for one node, and writes to output.
+type NodeCommand func(ctx context.Context, node string, output io.Writer) error
 
 // node is a node that an upgrade has not finished.
 type node struct {
@@ -60,10 +60,10 @@ type node struct {
 	stage upgrade.Stage
 }
 
-func (n node) taken() bool { return n.stage.Taken() }
+func (n node) isTaken() bool { return n.stage.Taken() }
 
-// left returns the nodes that a run would work on, and whether it would resume an upgrade. It changes nothing.
-func (u *Upgrade) left(ctx context.Context) (nodes []node, resumed bool, err error) {
+// remainingNodes returns the nodes that a run would work on, and whether it would resume an upgrade. It changes nothing.
+func (u *Upgrade) remainingNodes(ctx context.Context) (nodes []node, resumed bool, err error) {
 	selected, err := u.listNodes(ctx, u.Selector)
 	if err != nil {
 		return nil, false, err
@@ -86,7 +86,8 @@ func (u *Upgrade) left(ctx context.Context) (nodes []node, resumed bool, err err
 	return nodes, resumed, nil
 }
 
-// readState returns nil if no upgrade has begun, or if the user may not read Leases: a dry run needs only the rights to view.
+// readState returns the stored state. It returns nil if no upgrade has begun, or if the user may not read Leases: a dry run needs only the
+// role view.
 func (u *Upgrade) readState(ctx context.Context) (*upgrade.State, error) {
 	l := &coordinationv1.Lease{}
 	err := u.Client.Get(ctx, u.leaseKey(), l)
@@ -100,6 +101,7 @@ func (u *Upgrade) readState(ctx context.Context) (*upgrade.State, error) {
 	return content.State, err
 }
 
+// beginState returns the state with which a run starts: the stored one if it can be resumed, and otherwise a new one.
 func (u *Upgrade) beginState(stored *upgrade.State, selected []corev1.Node) (state upgrade.State, resumed bool, err error) {
 	request := upgrade.Request{Command: digestOf(u.Command), Reboots: u.Reboots, Replaces: u.Replaces, Skip: u.Skip, Now: u.Clock.Now()}
 	if u.Command == "" && stored != nil { // a dry run needs no --exec
@@ -112,7 +114,7 @@ func (u *Upgrade) beginState(stored *upgrade.State, selected []corev1.Node) (sta
 	return state, resumed, err
 }
 
-// patchNode fails with a conflict if the Node has changed since it was read.
+// patchNode patches a Node. It fails with a conflict if the Node has changed since it was read.
 func (u *Upgrade) patchNode(ctx context.Context, before, next *corev1.Node) error {
 	if err := u.Client.Patch(ctx, next, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return fmt.Errorf("changing node %s: %w", before.Name, err)

@@ -13,8 +13,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
-// observe reads the planner's input. It reads last what decides whether a command may start.
-func (r *run) observe(ctx context.Context) (in upgrade.Input, err error) {
+// readInput reads the planner's input. What decides whether a command may start is read last.
+func (r *run) readInput(ctx context.Context) (in upgrade.Input, err error) {
 	in = upgrade.Input{
 		State: r.state, Memory: r.memory, Selector: r.Selector, MaxNodes: r.MaxNodes, Deadline: r.Deadline, HasCheck: r.Check != nil,
 		Obstacles: r.obstacles, Jobs: map[types.UID]upgrade.Job{}, Pods: map[types.UID][]upgrade.Pod{},
@@ -71,12 +71,13 @@ func (u *Upgrade) listMembers(ctx context.Context, members []upgrade.Member) ([]
 	return nodes, nil
 }
 
+// surveyCluster reads the whole cluster for the planner, which needs that to choose the next nodes.
 func (u *Upgrade) surveyCluster(ctx context.Context) (*upgrade.Survey, error) {
-	s, err := u.survey(ctx)
+	s, err := u.readSurvey(ctx)
 	if err != nil {
 		return nil, err
 	}
-	pool := s.picker()
+	pool := s.newPicker()
 	return &upgrade.Survey{
 		Pods: upgrade.WithStoppedPods(upgrade.PodsOf(s.Pods), s.StatefulPods),
 		Pick: func(taken, pending []string, count int) []string {

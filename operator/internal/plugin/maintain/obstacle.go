@@ -21,18 +21,19 @@ import (
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
-// surveyLasts is how long one reading of the cluster may clear further nodes. A large wave would otherwise list all pods for each node.
-const surveyLasts = 5 * time.Second
+// surveyMaxAge is how long a survey may be reused to find that a node has no obstacle. A large wave would otherwise list all pods for each
+// node.
+const surveyMaxAge = 5 * time.Second
 
 // Obstacles returns a sentence for each reason why the node must not be begun now: its drain would fail or never end, or its data would be lost.
 // Nodes that this upgrade has taken count as open, since they return. An obstacle may pass, so ask again later.
 func (u *Upgrade) Obstacles(ctx context.Context, node string) ([]string, error) {
 	// An obstacle leaves a node out, so it is never taken from an earlier reading.
-	isRecent := u.lastSurvey != nil && u.Clock.Since(u.lastSurvey.Now) < surveyLasts
+	isRecent := u.lastSurvey != nil && u.Clock.Since(u.lastSurvey.Now) < surveyMaxAge
 	if isRecent && !anyBlocks(u.lastSurvey.obstaclesOn(node)) {
 		return nil, nil
 	}
-	s, err := u.survey(ctx)
+	s, err := u.readSurvey(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +46,7 @@ func (u *Upgrade) Obstacles(ctx context.Context, node string) ([]string, error) 
 	return sentences, nil
 }
 
-// finding is something that the run will meet.
+// finding is an obstacle or a note about the run.
 type finding struct {
 	// Blocks is false if the run gets past it.
 	Blocks bool `json:"blocks"`
@@ -53,11 +54,11 @@ type finding struct {
 	Message string `json:"message"`
 }
 
-func blocking(format string, args ...any) finding {
+func blockingFinding(format string, args ...any) finding {
 	return finding{Blocks: true, Message: fmt.Sprintf(format, args...)}
 }
 
-func note(format string, args ...any) finding {
+func noteFinding(format string, args ...any) finding {
 	return finding{Message: fmt.Sprintf(format, args...)}
 }
 
@@ -65,7 +66,7 @@ func anyBlocks(findings []finding) bool {
 	return slices.ContainsFunc(findings, func(f finding) bool { return f.Blocks })
 }
 
-// clusterState is one reading of the cluster, and what the user asks for.
+// clusterState is one reading of the cluster, and the user's options.
 type clusterState struct {
 	// Input has all pods, not only Assent's.
 	turn.Input
@@ -84,7 +85,7 @@ type clusterState struct {
 	replaces bool
 }
 
-// survey is the cluster's state, joined. Its methods read nothing else.
+// survey is the cluster's state, indexed. Its methods make no requests.
 type survey struct {
 	clusterState
 	pool *turn.Pool
@@ -96,8 +97,8 @@ func newSurvey(state clusterState) *survey {
 	return &survey{clusterState: state, pool: pool, scheduler: newScheduler(&state, pool.Members())}
 }
 
-// survey reads the whole cluster.
-func (u *Upgrade) survey(ctx context.Context) (*survey, error) {
+// readSurvey reads the whole cluster, and stores the result in lastSurvey.
+func (u *Upgrade) readSurvey(ctx context.Context) (*survey, error) {
 	drain, err := parseDrainFlags(u.DrainFlags)
 	if err != nil {
 		return nil, err
@@ -148,8 +149,8 @@ func (u *Upgrade) findClusterAutoscaler(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// picker returns what chooses the nodes that go together.
-func (s *survey) picker() *turn.Picker {
+// newPicker returns the Picker that chooses which nodes go together.
+func (s *survey) newPicker() *turn.Picker {
 	p := &turn.Picker{Pool: s.pool, PDBs: s.pdbs, Unguarded: map[string][]*corev1.Pod{}}
 	for _, n := range s.nodes {
 		if s.selector.Matches(labels.Set(n.Labels)) && !slices.Contains(s.skipped, n.Name) {
@@ -160,17 +161,17 @@ func (s *survey) picker() *turn.Picker {
 		if r.runsMaintain() {
 			p.Alone = r.node
 		}
-		if s.evicts(r) {
+		if s.drainEvicts(r) {
 			p.Unguarded[r.node] = append(p.Unguarded[r.node], r.Pod)
 		}
 	}
-	// The Picker asks about the nodes that are out again for each candidate.
+	// The Picker calls Stranded with the same nodes for each candidate, so the results are cached.
 	known := map[string]map[types.NamespacedName]bool{}
 	p.Stranded = func(closed []string) map[types.NamespacedName]bool {
 		key := strings.Join(closed, " ")
 		if known[key] == nil {
 			known[key] = map[types.NamespacedName]bool{}
-			for _, r := range s.empty(closed, isOpen).stranded {
+			for _, r := range s.simulateDrain(closed, isOpen).stranded {
 				known[key][client.ObjectKeyFromObject(r.Pod)] = true
 			}
 		}
@@ -181,7 +182,7 @@ func (s *survey) picker() *turn.Picker {
 
 // obstaclesOn returns what the drain of one node would meet.
 func (s *survey) obstaclesOn(node string) []finding {
-	stranded := s.empty([]string{node}, isOpenOrReturns).stranded
+	stranded := s.simulateDrain([]string{node}, isOpenOrReturns).stranded
 	return slices.Concat(s.refusalsOn(node), s.closedPDBsOn(node, s.lastingAllowance), s.stallsOn(node, stranded), s.lostDisksOn(node))
 }
 

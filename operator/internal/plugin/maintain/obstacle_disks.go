@@ -14,7 +14,7 @@ func (s *survey) lostDisksOn(node string) (findings []finding) {
 		return nil
 	}
 	if s.volumesUnknown {
-		return []finding{blocking("Replacing node %s may lose local disks, and you may not list PersistentVolumes. Ask for the ClusterRole assent-maintain.", node)}
+		return []finding{blockingFinding("Replacing node %s may lose local disks, and you may not list PersistentVolumes. Ask for the ClusterRole assent-maintain.", node)}
 	}
 	for i := range s.volumes {
 		volume := &s.volumes[i]
@@ -24,7 +24,7 @@ func (s *survey) lostDisksOn(node string) (findings []finding) {
 		pvc := volume.Spec.ClaimRef.Namespace + "/" + volume.Spec.ClaimRef.Name
 		at := slices.IndexFunc(s.on[node], func(r *resident) bool { return slices.Contains(r.volumes, volume) })
 		if at < 0 {
-			findings = append(findings, note("Replacing node %s loses the data of PVC %s, which no pod uses now. Copy it first if you need it.", node, pvc))
+			findings = append(findings, noteFinding("Replacing node %s loses the data of PVC %s, which no pod uses now. Copy it first if you need it.", node, pvc))
 			continue
 		}
 		findings = append(findings, lostDisk(node, pvc, s.on[node][at]))
@@ -41,7 +41,7 @@ func (s *survey) boundGuardedPodsOn(node string) (findings []finding) {
 		}
 		hasLocalDisk := slices.ContainsFunc(r.volumes, func(v *corev1.PersistentVolume) bool { return s.isOnDisksOf(v, node) })
 		if !hasLocalDisk {
-			findings = append(findings, blocking(
+			findings = append(findings, blockingFinding(
 				"The operator does not let pod %s leave node %s for good, because no other node can use its volumes. Add such a node first.", nameOf(r), node))
 		}
 	}
@@ -52,16 +52,16 @@ func lostDisk(node, pvc string, r *resident) finding {
 	const begin = "Replacing node %s loses the data of PVC %s. "
 	switch {
 	case r.rebuilds:
-		return note(begin+"Pod %s is rebuilt on another node first, if its policy says that an empty member rejoins.", node, pvc, nameOf(r))
+		return noteFinding(begin+"Pod %s is rebuilt on another node first, if its policy says that an empty member rejoins.", node, pvc, nameOf(r))
 	case r.swaps:
-		return note(begin+"A swap replaces pod %s with one that starts with empty volumes.", node, pvc, nameOf(r))
+		return noteFinding(begin+"A swap replaces pod %s with one that starts with empty volumes.", node, pvc, nameOf(r))
 	case r.member != nil:
-		return blocking(begin+"Pod %s would stay Pending. Retire this node by hand, or have the pod rebuilt: annotate its StatefulSet with "+
+		return blockingFinding(begin+"Pod %s would stay Pending. Retire this node by hand, or have the pod rebuilt: annotate its StatefulSet with "+
 			"assent.dev/disruption.lostDisk=Rebuild.", node, pvc, nameOf(r))
 	case r.ownsPVC(pvc):
-		return note(begin+"It is an ephemeral volume of pod %s, whose successor gets a new one.", node, pvc, nameOf(r))
+		return noteFinding(begin+"It is an ephemeral volume of pod %s, whose successor gets a new one.", node, pvc, nameOf(r))
 	}
-	return blocking(begin+"Pod %s then stays Pending until the PVC is deleted. Move its data first, or upgrade this node in place.", node, pvc, nameOf(r))
+	return blockingFinding(begin+"Pod %s then stays Pending until the PVC is deleted. Move its data first, or upgrade this node in place.", node, pvc, nameOf(r))
 }
 
 func (s *survey) isOnDisksOf(volume *corev1.PersistentVolume, node string) bool {

@@ -43,14 +43,14 @@ func parseDrainFlags(args []string) (drainOptions, error) {
 	return o, nil
 }
 
-// looksAt reports whether kubectl drain will find the pod on the node. Assent's pods and terminating ones are gone by then.
-func (o drainOptions) looksAt(r *resident) bool {
+// drainFinds reports whether kubectl drain will find the pod on the node. Assent's pods and terminating ones are gone by then.
+func (o drainOptions) drainFinds(r *resident) bool {
 	return r.member == nil && r.DeletionTimestamp == nil && o.podSelector.Matches(labels.Set(r.Labels))
 }
 
-// evicts reports whether kubectl drain asks the pod's PDB.
-func (s *survey) evicts(r *resident) bool {
-	return s.drain.looksAt(r) && !belongsToNode(r.Pod) && !s.drain.disableEviction
+// drainEvicts reports whether kubectl drain evicts the pod, so that its PDB applies.
+func (s *survey) drainEvicts(r *resident) bool {
+	return s.drain.drainFinds(r) && !belongsToNode(r.Pod) && !s.drain.disableEviction
 }
 
 // refusalsOn returns why kubectl drain would exit before it evicts a pod.
@@ -63,7 +63,7 @@ func (s *survey) refusalsOn(node string) (findings []finding) {
 	}
 	for _, why := range []refusal{orphanOfDaemonSet, ofDaemonSet, hasEmptyDir, noController, guardedWithoutController} {
 		if len(refused[why]) > 0 {
-			findings = append(findings, blocking(string(why), node, listPods(refused[why])))
+			findings = append(findings, blockingFinding(string(why), node, listPods(refused[why])))
 		}
 	}
 	return findings
@@ -85,11 +85,12 @@ const (
 		"Drain that node yourself first, with kubectl drain --force."
 )
 
+// refusalOf returns why the pod makes the node's drain fail, or notRefused.
 func (s *survey) refusalOf(r *resident) refusal {
 	if r.member != nil && maintenance.Ownerless(r.Pod) {
 		return guardedWithoutController
 	}
-	if !s.drain.looksAt(r) {
+	if !s.drain.drainFinds(r) {
 		return notRefused
 	}
 	daemonSet := daemonSetOf(r.Pod)

@@ -13,8 +13,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
-// sickAfter is how long a pod on a node may be not Ready before it is no longer taken to be starting.
-const sickAfter = 5 * time.Minute
+// unhealthyAfter is how long a pod on a node may be not Ready before it counts as unhealthy instead of starting.
+const unhealthyAfter = 5 * time.Minute
 
 // closedPDBsOn returns the PDBs that would refuse the eviction of an unguarded pod. The operator reports those of Assent's pods.
 // The rules are those of the eviction subresource, in Kubernetes' pkg/registry/core/pod/storage/eviction.go.
@@ -22,12 +22,12 @@ func (s *survey) closedPDBsOn(node string, allowance func(*policyv1.PodDisruptio
 	var closed []*policyv1.PodDisruptionBudget
 	held := map[*policyv1.PodDisruptionBudget][]*resident{}
 	for _, r := range s.on[node] {
-		if !s.evicts(r) || r.Status.Phase == corev1.PodPending {
+		if !s.drainEvicts(r) || r.Status.Phase == corev1.PodPending {
 			continue
 		}
 		pdbs := turn.PDBsSelecting(r.Pod, s.pdbs)
 		if len(pdbs) > 1 {
-			findings = append(findings, blocking(
+			findings = append(findings, blockingFinding(
 				"The drain of node %s fails, because PDBs %s and %s both select pod %s, and Kubernetes evicts no such pod. Delete one of them, or narrow its selector.",
 				node, pdbs[0].Name, pdbs[1].Name, nameOf(r)))
 			continue
@@ -46,16 +46,17 @@ func (s *survey) closedPDBsOn(node string, allowance func(*policyv1.PodDisruptio
 	return findings
 }
 
+// closedPDB returns the finding for a PDB that allows no eviction of the pods.
 func closedPDB(node string, pdb *policyv1.PodDisruptionBudget, pods []*resident) finding {
 	const begin = "The drain of node %s cannot evict %s, because PDB %s "
 	switch {
 	case syncFailure(pdb) != "":
-		return blocking(begin+"cannot count its pods (%s). Give it minAvailable as a number.", node, listPods(pods), nameOf(pdb), syncFailure(pdb))
+		return blockingFinding(begin+"cannot count its pods (%s). Give it minAvailable as a number.", node, listPods(pods), nameOf(pdb), syncFailure(pdb))
 	case fullAllowance(pdb) <= 0:
-		return blocking(begin+"never allows an eviction: it needs %d of %d pods. Add a replica, or relax the PDB.",
+		return blockingFinding(begin+"never allows an eviction: it needs %d of %d pods. Add a replica, or relax the PDB.",
 			node, listPods(pods), nameOf(pdb), pdb.Status.DesiredHealthy, pdb.Status.ExpectedPods)
 	}
-	return blocking(begin+"needs %d healthy pods and has %d. Repair the pods that are not Ready, or relax the PDB.",
+	return blockingFinding(begin+"needs %d healthy pods and has %d. Repair the pods that are not Ready, or relax the PDB.",
 		node, listPods(pods), nameOf(pdb), pdb.Status.DesiredHealthy, pdb.Status.CurrentHealthy)
 }
 
@@ -99,17 +100,18 @@ func presentAllowance(pdb *policyv1.PodDisruptionBudget) int32 { return pdb.Stat
 func (s *survey) lastingAllowance(pdb *policyv1.PodDisruptionBudget) int32 {
 	allowed := fullAllowance(pdb)
 	for _, r := range s.residents {
-		if r.Namespace == pdb.Namespace && s.isSick(r) && workload.Selects(pdb, *r.Pod) {
+		if r.Namespace == pdb.Namespace && s.isUnhealthy(r) && workload.Selects(pdb, *r.Pod) {
 			allowed--
 		}
 	}
 	return max(allowed, pdb.Status.DisruptionsAllowed)
 }
 
-func (s *survey) isSick(r *resident) bool {
+// isUnhealthy reports whether the pod has been not Ready for longer than unhealthyAfter.
+func (s *survey) isUnhealthy(r *resident) bool {
 	for _, c := range r.Status.Conditions {
 		if c.Type == corev1.PodReady && c.Status != corev1.ConditionTrue {
-			return s.Now.Sub(c.LastTransitionTime.Time) > sickAfter
+			return s.Now.Sub(c.LastTransitionTime.Time) > unhealthyAfter
 		}
 	}
 	return false

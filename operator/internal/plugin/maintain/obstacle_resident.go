@@ -16,7 +16,7 @@ import (
 // jobName is the label app.kubernetes.io/name of a pod that runs maintain, as in config/maintain.
 const jobName = "assent-maintain"
 
-// resident is a pod on a node.
+// resident is a pod on a node, with what the scheduler needs to move it.
 type resident struct {
 	*corev1.Pod
 	// node is where the pod is, or where a forecast has put it.
@@ -32,21 +32,21 @@ type resident struct {
 	volumesUnknown bool
 	requests       resources
 
-	// The scheduler fills in the rest when the pod first has to move.
+	// The scheduler fills in the other fields when the pod first has to move.
 	examined bool
 	// pinned is true if the pod can only return to its node.
 	pinned bool
 	// eligible are the nodes that its selectors, tolerations and volumes allow, and rivals the pods that it must stay away from.
 	eligible []*corev1.Node
 	rivals   []rival
-	// lack says why it last found no node.
-	lack string
+	// whyNoNode is why the scheduler last found no node for the pod.
+	whyNoNode string
 }
 
 func newResident(pod *corev1.Pod, member *turn.Member, state *clusterState, volumes map[string]*corev1.PersistentVolume) *resident {
 	r := &resident{Pod: pod, node: pod.Spec.NodeName, member: member, requests: requestsOf(pod)}
 	recreated := metav1.GetControllerOfNoCopy(pod) != nil && !belongsToNode(pod)
-	r.leaves = recreated && state.drain.looksAt(r)
+	r.leaves = recreated && state.drain.drainFinds(r)
 	if member != nil {
 		r.leaves = pod.DeletionTimestamp == nil
 		r.rebuilds = state.replaces && rebuild.HasConsent(member.Set, member.StatefulPod) && rebuild.Refusal(member.Set) == ""
@@ -114,6 +114,7 @@ func canAttach(volume *corev1.PersistentVolume, n *corev1.Node) bool {
 	return volume.Spec.NodeAffinity == nil || statefulpod.Selects(podRequiring(nil, volume.Spec.NodeAffinity.Required), n)
 }
 
+// podRequiring returns a pod that has only this node selector and this required node affinity.
 func podRequiring(labels map[string]string, affinity *corev1.NodeSelector) *corev1.Pod {
 	return &corev1.Pod{Spec: corev1.PodSpec{
 		NodeSelector: labels,
@@ -121,9 +122,9 @@ func podRequiring(labels map[string]string, affinity *corev1.NodeSelector) *core
 	}}
 }
 
-// successor returns a pod that selects the nodes that the pod's successor will.
-// The operator names nodes in a LiStatefulSet's Pod for one move only, so those requirements are left out.
-func (r *resident) successor() *corev1.Pod {
+// successorPod returns a pod with the node constraints that the pod's successor will have. The operator names nodes in a LiStatefulSet's Pod
+// for one move only, so those requirements are left out.
+func (r *resident) successorPod() *corev1.Pod {
 	affinity := r.Spec.Affinity
 	createdByOperator := r.member != nil && workload.Of(r.member.Set).Creates()
 	if !createdByOperator || affinity == nil || affinity.NodeAffinity == nil || affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
@@ -139,7 +140,7 @@ func (r *resident) successor() *corev1.Pod {
 	return podRequiring(r.Spec.NodeSelector, required)
 }
 
-// workloadID is the same for the replicas of one workload.
+// workloadID returns an id that the replicas of one workload share.
 func (r *resident) workloadID() string {
 	if r.member != nil {
 		return string(r.member.Set.UID)
@@ -171,10 +172,11 @@ func (r resources) add(more resources) {
 	}
 }
 
-// requestsOf follows Kubernetes' page "Sidecar Containers": a pod needs the larger of what its containers and sidecars request, and
-// of what an init container and the sidecars before it do. Requests of the whole pod replace that, and its overhead is added.
+// requestsOf returns a pod's requests as in Kubernetes' page "Sidecar Containers": the larger of what its containers and sidecars request, and
+// what an init container and the sidecars before it do. Requests of the whole pod replace that, and its overhead is added.
 func requestsOf(pod *corev1.Pod) resources {
-	running, starting := resources{}, resources{}
+	running := resources{}
+	starting := resources{}
 	for i := range pod.Spec.InitContainers {
 		c := &pod.Spec.InitContainers[i]
 		requests := resourcesOf(c.Resources.Requests)

@@ -18,7 +18,7 @@ const karpenterNodePool = "karpenter.sh/nodepool"
 
 // limit is how many of some pods can be without a node, so that the last of them can still leave its own.
 type limit struct {
-	// rule continues a sentence.
+	// rule describes the limit, as the end of a sentence.
 	rule    string
 	allowed int32
 }
@@ -46,6 +46,7 @@ func (s *survey) stallsOn(node string, stranded []*resident) (findings []finding
 	return findings
 }
 
+// stallOf returns the finding for pods that exceed a limit. stalls is false if the operator handles the case itself.
 func (s *survey) stallOf(node string, l limit, pods []*resident) (f finding, stalls bool) {
 	var pinned, unplaced []*resident
 	for _, r := range pods {
@@ -58,14 +59,14 @@ func (s *survey) stallOf(node string, l limit, pods []*resident) (f finding, sta
 	if len(pinned) > int(l.allowed) {
 		// The operator holds such a node before it stops a pod, if the pods are Assent's.
 		unguarded := slices.ContainsFunc(pinned, func(r *resident) bool { return r.member == nil })
-		return blocking("Node %s never becomes empty, because volumes keep %s there, and %s. Relax the PDB for the upgrade.",
+		return blockingFinding("Node %s never becomes empty, because volumes keep %s there, and %s. Relax the PDB for the upgrade.",
 			node, listPods(pinned), l.rule), unguarded
 	}
 	if s.hasClusterAutoscaler || metav1.HasLabel(s.byName[node].ObjectMeta, karpenterNodePool) {
-		return note("Node %s waits until the autoscaler adds a node for %s. Check that the autoscaler is below its maximum.", node, listPods(unplaced)), true
+		return noteFinding("Node %s waits until the autoscaler adds a node for %s. Check that the autoscaler is below its maximum.", node, listPods(unplaced)), true
 	}
-	return blocking("Node %s never becomes empty, because no other node can take %s (%s), and %s. Add a node, or make room on another.",
-		node, listPods(unplaced), unplaced[0].lack, l.rule), true
+	return blockingFinding("Node %s never becomes empty, because no other node can take %s (%s), and %s. Add a node, or make room on another.",
+		node, listPods(unplaced), unplaced[0].whyNoNode, l.rule), true
 }
 
 // limitsOf returns the limits that a stranded pod counts against, each under a name of its own.
@@ -79,7 +80,7 @@ func (s *survey) limitsOf(r *resident) map[string]limit {
 	}
 	if r.member != nil {
 		limits["set "+nameOf(r.member.Set)] = capOf(r)
-	} else if !s.evicts(r) {
+	} else if !s.drainEvicts(r) {
 		return limits
 	}
 	for _, pdb := range turn.PDBsSelecting(r.Pod, s.pdbs) {
@@ -93,8 +94,10 @@ func (s *survey) limitsOf(r *resident) map[string]limit {
 	return limits
 }
 
+// capOf returns the limit that a member's set puts on its stranded pods.
 func capOf(r *resident) limit {
-	spec, name := &r.member.Set.Spec, nameOf(r.member.Set)
+	spec := &r.member.Set.Spec
+	name := nameOf(r.member.Set)
 	removesFirst := r.rebuilds || spec.Identity == v1alpha1.IdentityIndex
 	if spec.Swap != nil && spec.Swap.Order == v1alpha1.RemoveFirst {
 		removesFirst = true
@@ -105,8 +108,8 @@ func capOf(r *resident) limit {
 	return limit{rule: fmt.Sprintf("maxUnavailable of set %s is %d", name, r.member.Cap), allowed: r.member.Cap}
 }
 
-// roomFindings plays through the upgrade of the nodes, one after another, since each node that returns is empty and has room.
-// A node that would stall is tried again after the others, as in the run. It changes where the survey's pods are.
+// roomFindings simulates the upgrade of the nodes one after another, since each node that returns is empty and has room. A node that would
+// stall is tried again after the others, as in the run. It changes where the survey's pods are.
 func (s *survey) roomFindings(nodes []string) (findings []finding) {
 	var waiting []*resident
 	var firstLack string
@@ -114,7 +117,7 @@ func (s *survey) roomFindings(nodes []string) (findings []finding) {
 		var stalled []string
 		var stalls []finding
 		for _, node := range nodes {
-			moves := s.empty([]string{node}, isOpenOrReturns)
+			moves := s.simulateDrain([]string{node}, isOpenOrReturns)
 			found := s.stallsOn(node, moves.stranded)
 			if anyBlocks(found) {
 				stalled = append(stalled, node)
@@ -125,10 +128,10 @@ func (s *survey) roomFindings(nodes []string) (findings []finding) {
 			for _, r := range moves.stranded {
 				if !r.pinned && !slices.Contains(waiting, r) {
 					waiting = append(waiting, r)
-					firstLack = cmp.Or(firstLack, r.lack)
+					firstLack = cmp.Or(firstLack, r.whyNoNode)
 				}
 			}
-			s.keep(moves)
+			s.applyMoves(moves)
 		}
 		if len(stalled) == len(nodes) {
 			findings = append(findings, stalls...)
@@ -137,7 +140,7 @@ func (s *survey) roomFindings(nodes []string) (findings []finding) {
 		nodes = stalled
 	}
 	if len(waiting) > 0 {
-		findings = append(findings, note("No other node can take %s (%s). Such a pod is down until its node returns, unless a node is added.",
+		findings = append(findings, noteFinding("No other node can take %s (%s). Such a pod is down until its node returns, unless a node is added.",
 			listPods(waiting), firstLack))
 	}
 	return findings

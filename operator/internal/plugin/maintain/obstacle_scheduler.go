@@ -84,8 +84,8 @@ type moves struct {
 	requested map[string]resources
 }
 
-// empty places the pods of the closed nodes on those of the others that are open.
-func (s *scheduler) empty(closed []string, open func(*corev1.Node) bool) *moves {
+// simulateDrain returns where the pods of the closed nodes would go among the other open nodes.
+func (s *scheduler) simulateDrain(closed []string, open func(*corev1.Node) bool) *moves {
 	m := &moves{to: map[*resident]*corev1.Node{}, requested: map[string]resources{}}
 	targets := map[*corev1.Node]bool{}
 	for _, n := range s.nodes {
@@ -96,7 +96,7 @@ func (s *scheduler) empty(closed []string, open func(*corev1.Node) bool) *moves 
 		m.to[r] = nil
 	}
 	for _, r := range leaving {
-		s.examine(r)
+		s.computeConstraints(r)
 		n := s.bestNode(r, targets, m)
 		if n == nil {
 			m.stranded = append(m.stranded, r)
@@ -111,10 +111,12 @@ func (s *scheduler) empty(closed []string, open func(*corev1.Node) bool) *moves 
 	return m
 }
 
-// inLeavingOrder puts Assent's pods first, since the drain starts after them. Workloads move side by side, a pod at a time.
+// inLeavingOrder returns the pods that leave the nodes. Assent's come first, since the drain starts after them. Workloads move side by side, a
+// pod at a time.
 func (s *scheduler) inLeavingOrder(closed []string) []*resident {
 	var guarded, others []*resident
-	place, seen := map[*resident]int{}, map[string]int{}
+	place := map[*resident]int{}
+	seen := map[string]int{}
 	for _, name := range closed {
 		for _, r := range s.on[name] {
 			if !r.leaves {
@@ -135,8 +137,8 @@ func (s *scheduler) inLeavingOrder(closed []string) []*resident {
 	return append(guarded, others...)
 }
 
-// keep makes the moves real for later calls. A stranded pod returns to its node.
-func (s *scheduler) keep(m *moves) {
+// applyMoves moves the pods for later simulations. A stranded pod returns to its node.
+func (s *scheduler) applyMoves(m *moves) {
 	clear(s.on)
 	clear(s.free)
 	for _, r := range s.residents {
@@ -147,8 +149,8 @@ func (s *scheduler) keep(m *moves) {
 	}
 }
 
-// examine works out what does not depend on where other pods are.
-func (s *scheduler) examine(r *resident) {
+// computeConstraints fills in, once, the pod's fields that do not depend on where other pods are.
+func (s *scheduler) computeConstraints(r *resident) {
 	if r.examined {
 		return
 	}
@@ -157,7 +159,7 @@ func (s *scheduler) examine(r *resident) {
 	if r.pinned {
 		return
 	}
-	successor := r.successor()
+	successor := r.successorPod()
 	for _, n := range s.nodes {
 		tolerated := len(maintenance.ClosingTaints(n.Spec.Taints, r.Spec.Tolerations)) == 0
 		if tolerated && statefulpod.Selects(successor, n) && r.volumesAllow(n) {
@@ -176,10 +178,10 @@ func (s *scheduler) nodeOf(r *resident, m *moves) *corev1.Node {
 	return s.byName[r.node]
 }
 
-// bestNode returns nil, and sets the pod's lack, if no node can take it. Like kube-scheduler by default, it prefers a node with few
-// pods of the same workload, and then one with much room.
+// bestNode returns the node that the pod would go to. If there is none, it returns nil and sets whyNoNode. Like kube-scheduler by default, it
+// prefers a node with few pods of the same workload, and then one with much room.
 func (s *scheduler) bestNode(r *resident, targets map[*corev1.Node]bool, m *moves) *corev1.Node {
-	r.lack = "its node selector, tolerations and volumes fit no open node"
+	r.whyNoNode = "its node selector, tolerations and volumes fit no open node"
 	if r.pinned {
 		return nil
 	}
@@ -196,7 +198,7 @@ func (s *scheduler) bestNode(r *resident, targets map[*corev1.Node]bool, m *move
 			continue
 		}
 		if !allowed(n) {
-			r.lack = "anti-affinity, a host port or a topology spread rules out the open nodes"
+			r.whyNoNode = "anti-affinity, a host port or a topology spread rules out the open nodes"
 			continue
 		}
 		room, short := s.roomAfter(r, n, m)
@@ -206,11 +208,12 @@ func (s *scheduler) bestNode(r *resident, targets map[*corev1.Node]bool, m *move
 		}
 		better := cmp.Or(cmp.Compare(siblings[best], siblings[n]), cmp.Compare(room, bestRoom)) > 0
 		if best == nil || better {
-			best, bestRoom = n, room
+			best = n
+			bestRoom = room
 		}
 	}
 	if len(lacking) > 0 {
-		r.lack = "insufficient " + strings.Join(slices.Sorted(maps.Keys(lacking)), ", ")
+		r.whyNoNode = "insufficient " + strings.Join(slices.Sorted(maps.Keys(lacking)), ", ")
 	}
 	return best
 }
@@ -236,7 +239,8 @@ func (s *scheduler) roomAfter(r *resident, n *corev1.Node, m *moves) (share floa
 	return share, short
 }
 
-// freeFor leaves out the pods that r would preempt, such as placeholders that keep spare room.
+// freeFor returns the node's resources that r could use. It counts those of pods that r would preempt as free, such as placeholders that keep
+// spare room.
 func (s *scheduler) freeFor(r *resident, n *corev1.Node) resources {
 	key := nodeAtPriority{node: n.Name, priority: ptr.Deref(r.Spec.Priority, 0)}
 	if ptr.Deref(r.Spec.PreemptionPolicy, corev1.PreemptLowerPriority) == corev1.PreemptNever {

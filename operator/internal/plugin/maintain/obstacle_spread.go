@@ -72,7 +72,8 @@ func keysThatRepel(pod, other *corev1.Pod) (keys []string) {
 	return keys
 }
 
-// coversNamespace knows only the name of the other namespace. A term that asks about its further labels covers nothing.
+// coversNamespace reports whether the term applies to the other namespace. Only that namespace's name is known, so a term that selects by
+// other labels covers nothing.
 func coversNamespace(term *corev1.PodAffinityTerm, own, other string) bool {
 	if len(term.Namespaces) == 0 && term.NamespaceSelector == nil {
 		return own == other
@@ -96,7 +97,8 @@ func selectorOf(s *metav1.LabelSelector) labels.Selector {
 
 // placementRules returns a function that reports whether the places of other pods allow r on a node.
 func (s *scheduler) placementRules(r *resident, m *moves) func(*corev1.Node) bool {
-	forbidden, keys := map[domain]bool{}, map[string]bool{}
+	forbidden := map[domain]bool{}
+	keys := map[string]bool{}
 	for _, other := range r.rivals {
 		n := s.nodeOf(other.resident, m)
 		if n == nil {
@@ -132,10 +134,12 @@ func (s *scheduler) placementRules(r *resident, m *moves) func(*corev1.Node) boo
 	}
 }
 
-// domainsWithinSkew follows Kubernetes' page "Pod Topology Spread Constraints". A cordoned node's domain still counts, unless
-// nodeTaintsPolicy is Honor. That is why such a constraint often keeps a pod Pending during a drain.
+// domainsWithinSkew returns the domains in which the constraint allows the pod, as in Kubernetes' page "Pod Topology Spread Constraints". A
+// cordoned node's domain still counts, unless nodeTaintsPolicy is Honor. That is why such a constraint often keeps a pod Pending during a
+// drain.
 func (s *scheduler) domainsWithinSkew(r *resident, c *corev1.TopologySpreadConstraint, m *moves) map[domain]bool {
-	counts, counted := map[domain]int32{}, map[*corev1.Node]domain{}
+	counts := map[domain]int32{}
+	counted := map[*corev1.Node]domain{}
 	for _, n := range s.nodes {
 		d, has := domainOf(n, c.TopologyKey)
 		if has && countsForSpread(r, c, n) {
@@ -172,9 +176,10 @@ func (s *scheduler) domainsWithinSkew(r *resident, c *corev1.TopologySpreadConst
 	return allowed
 }
 
+// countsForSpread reports whether the constraint's nodeAffinityPolicy and nodeTaintsPolicy include the node.
 func countsForSpread(r *resident, c *corev1.TopologySpreadConstraint, n *corev1.Node) bool {
 	honorsAffinity := ptr.Deref(c.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) == corev1.NodeInclusionPolicyHonor
-	if honorsAffinity && !statefulpod.Selects(r.successor(), n) {
+	if honorsAffinity && !statefulpod.Selects(r.successorPod(), n) {
 		return false
 	}
 	honorsTaints := ptr.Deref(c.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) == corev1.NodeInclusionPolicyHonor

@@ -339,18 +339,18 @@ func TestPicker(t *testing.T) {
 		c := surveyedNodes("a1 a2 a3 a4")
 		c.addVolumes(c.addPods("web", 1, "a1 a2"), corev1.LabelHostname)
 		c.addPDB("web", 2, 1)
-		require.Equal(t, "[[a1 a3] [a2 a4]]", fmt.Sprint(c.survey(t).picker().Waves(all, 3)))
+		require.Equal(t, "[[a1 a3] [a2 a4]]", fmt.Sprint(c.survey(t).newPicker().Waves(all, 3)))
 	})
 	t.Run("half of the selected nodes", func(t *testing.T) {
 		c := surveyedNodes("a1 a2 a3 b1 b2 b3 b4 b5")
 		c.selector = labels.SelectorFromSet(labels.Set{corev1.LabelTopologyZone: "a"})
-		require.Equal(t, "[[a1] [a2] [a3]]", fmt.Sprint(c.survey(t).picker().Waves(all, 10)))
+		require.Equal(t, "[[a1] [a2] [a3]]", fmt.Sprint(c.survey(t).newPicker().Waves(all, 10)))
 	})
 	t.Run("the Job's own node", func(t *testing.T) {
 		c := surveyedNodes("a1 a2 a3 a4")
 		job := &c.addPods("job", 1, "a1")[0]
 		job.Labels["app.kubernetes.io/name"] = jobName
-		require.Equal(t, "[[a2 a3] [a4] [a1]]", fmt.Sprint(c.survey(t).picker().Waves(all, 3)))
+		require.Equal(t, "[[a2 a3] [a4] [a1]]", fmt.Sprint(c.survey(t).newPicker().Waves(all, 3)))
 		require.Empty(t, c.survey(t).obstaclesOn("a1"))
 		job.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "a1"}
 		requireFinding(t, "maintain itself runs there", c.survey(t).obstaclesOn("a1"))
@@ -417,7 +417,7 @@ func TestObstaclesReuseOnlyARecentAllClear(t *testing.T) {
 	withEmptyDir(pod)
 	require.NoError(t, u.Client.Create(t.Context(), pod))
 	require.Empty(t, obstacles())
-	u.Clock = clocktesting.NewFakeClock(c.Now.Add(surveyLasts))
+	u.Clock = clocktesting.NewFakeClock(c.Now.Add(surveyMaxAge))
 	require.NotEmpty(t, obstacles())
 	require.NoError(t, u.Client.Delete(t.Context(), pod))
 	require.Empty(t, obstacles())

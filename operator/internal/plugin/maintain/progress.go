@@ -55,8 +55,8 @@ func newProgress(u *Upgrade) *progress {
 	return &progress{out: u.Out, json: u.JSON, clock: u.Clock, began: u.Clock.Now(), last: map[string]line{}}
 }
 
-// report prints an event, unless it repeats what was just printed.
-func (p *progress) report(e upgrade.Event) {
+// reportEvent prints an event, unless it repeats what was just printed.
+func (p *progress) reportEvent(e upgrade.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last := p.last[e.Node]
@@ -85,15 +85,15 @@ func (p *progress) textOf(e upgrade.Event) string {
 	case e.Kind == eventOutput:
 		return "| " + e.Text
 	case e.Kind == upgrade.EventDone:
-		return fmt.Sprintf("%s: %d of %d nodes are done%s", e.Text, p.done, p.total, p.estimate())
+		return fmt.Sprintf("%s: %d of %d nodes are done%s", e.Text, p.done, p.total, p.describeTimeLeft())
 	case e.Left > 0:
 		return fmt.Sprintf("%s (%s left)", e.Text, duration.HumanDuration(e.Left))
 	}
 	return e.Text
 }
 
-// estimate tells the remaining time from the pace so far. A node that an earlier run has emptied says nothing of the pace.
-func (p *progress) estimate() string {
+// describeTimeLeft estimates the remaining time from the pace so far, or returns "". Nodes of earlier runs do not count.
+func (p *progress) describeTimeLeft() string {
 	elapsed := p.clock.Since(p.began)
 	if p.done >= p.total || elapsed <= repeatAfter/2 {
 		return ""
@@ -102,7 +102,7 @@ func (p *progress) estimate() string {
 	return ", about " + duration.HumanDuration(perNode*time.Duration(p.total-p.done)) + " to go"
 }
 
-// reportStart says whether the run begins an upgrade, or resumes one. It is called before any job starts.
+// reportStart prints whether the run begins an upgrade, or resumes one. It is called before any job starts.
 func (p *progress) reportStart(state upgrade.State, resumed, hadState bool) {
 	p.began = p.clock.Now()
 	p.total = len(state.Members)
@@ -114,22 +114,22 @@ func (p *progress) reportStart(state upgrade.State, resumed, hadState bool) {
 	} else if hadState {
 		e.Text += " It replaces an unfinished upgrade that had another --exec, or was idle for days."
 	}
-	p.report(e)
+	p.reportEvent(e)
 }
 
 func (p *progress) reportPlan(plan upgrade.Plan) {
 	for _, e := range plan.Events {
-		p.report(e)
+		p.reportEvent(e)
 	}
 }
 
 func (p *progress) reportResult(result upgrade.Result) {
 	for _, node := range slices.Sorted(maps.Keys(result.LeftOut)) {
-		p.report(upgrade.Event{Kind: upgrade.EventLeftOut, Node: node, Text: "is not upgraded: " + result.LeftOut[node]})
+		p.reportEvent(upgrade.Event{Kind: upgrade.EventLeftOut, Node: node, Text: "is not upgraded: " + result.LeftOut[node]})
 	}
 	text := "Run the same command again to resume. --cancel gives the nodes back."
 	if result.Finished {
 		text = "The upgrade has ended."
 	}
-	p.report(upgrade.Event{Kind: eventEnded, Text: text})
+	p.reportEvent(upgrade.Event{Kind: eventEnded, Text: text})
 }

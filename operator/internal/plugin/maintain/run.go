@@ -55,6 +55,7 @@ func (u *Upgrade) Run(ctx context.Context) (complete bool, err error) {
 	return err == nil && len(result.LeftOut) == 0, errors.Join(err, r.lease.releaseLease(ctx, result.Finished))
 }
 
+// beginUpgrade stores the state of a new or resumed upgrade in the Lease.
 func (r *run) beginUpgrade(ctx context.Context) error {
 	selected, err := r.listNodes(ctx, r.Selector)
 	if err != nil {
@@ -77,7 +78,7 @@ func (r *run) beginUpgrade(ctx context.Context) error {
 	return nil
 }
 
-// reconcileUntilOver returns only once all jobs have ended.
+// reconcileUntilOver reconciles until the upgrade ends, fails or is interrupted. It returns only once all jobs have ended.
 func (r *run) reconcileUntilOver(interruptible context.Context) (upgrade.Result, error) {
 	ctx, stop := context.WithCancelCause(interruptible)
 	var renewals sync.WaitGroup
@@ -89,7 +90,7 @@ func (r *run) reconcileUntilOver(interruptible context.Context) (upgrade.Result,
 			r.stopJob(uid)
 		}
 	}()
-	worked := r.Clock.Now()
+	lastSuccess := r.Clock.Now()
 	for {
 		result, err := r.reconcile(ctx)
 		switch {
@@ -102,12 +103,12 @@ func (r *run) reconcileUntilOver(interruptible context.Context) (upgrade.Result,
 		case errors.Is(err, errLeaseLost):
 			return upgrade.Result{}, errLeaseLost
 		case err == nil:
-			worked = r.Clock.Now()
-		case isRetryable(err) && r.Clock.Since(worked) <= upgrade.MaxOutage:
-			r.progress.report(upgrade.Event{Kind: upgrade.EventWaiting, Text: "the API server is asked again: " + err.Error()})
-		case r.commandRuns():
+			lastSuccess = r.Clock.Now()
+		case isRetryable(err) && r.Clock.Since(lastSuccess) <= upgrade.MaxOutage:
+			r.progress.reportEvent(upgrade.Event{Kind: upgrade.EventWaiting, Text: "the API server is asked again: " + err.Error()})
+		case r.isCommandRunning():
 			r.memory = r.memory.WithFailure(err.Error())
-			r.progress.report(upgrade.Event{Kind: upgrade.EventFailed, Text: "no further node is taken: " + err.Error()})
+			r.progress.reportEvent(upgrade.Event{Kind: upgrade.EventFailed, Text: "no further node is taken: " + err.Error()})
 		default:
 			return upgrade.Result{}, err
 		}
@@ -125,9 +126,9 @@ func isRetryable(err error) bool {
 		apierrors.IsInternalError(err) || apierrors.IsServiceUnavailable(err) || apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err)
 }
 
-// reconcile makes one plan, stores its state, and then carries it out. The result is nil until the run is over.
+// reconcile computes one plan, stores its state, and then carries it out. The result is nil until the run is over.
 func (r *run) reconcile(ctx context.Context) (*upgrade.Result, error) {
-	in, err := r.observe(ctx)
+	in, err := r.readInput(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -149,18 +150,19 @@ func (r *run) reconcile(ctx context.Context) (*upgrade.Result, error) {
 	r.obstacles = map[types.UID][]string{}
 	r.progress.reportPlan(plan)
 	for _, action := range plan.Actions {
-		err = errors.Join(err, r.carryOut(ctx, action, in.Nodes))
+		err = errors.Join(err, r.applyAction(ctx, action, in.Nodes))
 	}
 	if err != nil {
 		return nil, err
 	}
 	if changes || plan.NeedsSurvey {
-		r.wake()
+		r.triggerReconcile()
 	}
 	return plan.Result, nil
 }
 
-func (r *run) carryOut(ctx context.Context, a upgrade.Action, nodes []corev1.Node) error {
+// applyAction carries out one action of a plan.
+func (r *run) applyAction(ctx context.Context, a upgrade.Action, nodes []corev1.Node) error {
 	if a.Stop {
 		r.stopJob(a.UID)
 	}
@@ -182,7 +184,7 @@ func (r *run) carryOut(ctx context.Context, a upgrade.Action, nodes []corev1.Nod
 		}
 	}
 	if a.Event.Kind != "" {
-		r.progress.report(a.Event)
+		r.progress.reportEvent(a.Event)
 	}
 	if a.Start != "" {
 		r.startJob(ctx, a)
@@ -190,7 +192,8 @@ func (r *run) carryOut(ctx context.Context, a upgrade.Action, nodes []corev1.Nod
 	return nil
 }
 
-func (r *run) wake() {
+// triggerReconcile ends the pause before the next reconcile. It never blocks.
+func (r *run) triggerReconcile() {
 	select {
 	case r.wakeUp <- struct{}{}:
 	default:

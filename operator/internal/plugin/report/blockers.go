@@ -12,7 +12,8 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Blockers has a line for each application that would hold a drain of these nodes now. A handover, or a leader that goes last, is no hold.
+// Blockers returns a line for each application that would block a drain of these nodes now. A handover, or a leader that goes last, does not
+// count as blocking.
 func (r *Reporter) Blockers(ctx context.Context, sets []*snapshot.Set, nodes []string) (lines []string, err error) {
 	chosen := map[string]bool{}
 	for _, name := range nodes {

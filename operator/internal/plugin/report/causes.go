@@ -24,7 +24,7 @@ type Cause struct {
 	Namespace string  `json:"namespace,omitempty"`
 	Outcome   Outcome `json:"outcome"`
 	State     string  `json:"state"`
-	// Root has no ways out of its own: WaysOut has those that the user may take.
+	// Root is stored without its ways out. WaysOut has those that the user has the permissions for.
 	Root *v1alpha1.RootCause `json:"root"`
 	// Rule is the root's rule and facts, if the policy gave it. Warnings are Kubernetes' events about the root.
 	Rule     *inspect.Reason `json:"rule,omitempty"`
@@ -56,24 +56,24 @@ type Cause struct {
 
 	root cause.Cause
 	set  *snapshot.Set
-	// ofPolicy: a rule gave one of the Reasons.
+	// ofPolicy is true if a rule gave one of the Reasons.
 	ofPolicy bool
 }
 
-// maxCauses are explained in one answer. Each may cost a call to the ACM.
+// maxCauses limits the causes in one report. Each may cost a call to the ACM.
 const maxCauses = 10
 
-// podCauses adds a cause for the chosen pods that are not at rest. Pods with the same root share one.
-func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *snapshot.Set, chosen func(*Pod) bool) {
+// addPodCauses adds a cause for each chosen pod that is not idle. Pods with the same root cause share one entry.
+func (r *Reporter) addPodCauses(ctx context.Context, answer *Why, set *snapshot.Set, chosen func(*Pod) bool) {
 	r.readNetwork(ctx, set)
 	causes := set.Causes(r.Shell, nil)
 	isIdleOrOther := func(p Pod) bool { return p.own.Subject == "" || !chosen(&p) }
 	pods := slices.DeleteFunc(podsOf(set, causes), isIdleOrOther)
-	// A sick member of an idle set holds the next drain. For a node that would cost a call for each set of the cluster.
+	// An unhealthy member of an idle set would block the next drain. For a node, checking that would cost a call for each set of the cluster.
 	readsMembers := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionMembersVisible) != nil
 	showsSickMembers := readsMembers && len(pods) == 0 && !strings.HasPrefix(answer.Subject, "node/")
 	if showsSickMembers || slices.ContainsFunc(pods, func(p Pod) bool { return p.own.Follows() }) {
-		causes = set.Causes(r.Shell, r.unhealthy(ctx, set))
+		causes = set.Causes(r.Shell, r.unhealthyMembers(ctx, set))
 	}
 	if showsSickMembers {
 		pods = slices.DeleteFunc(podsOf(set, causes), isIdleOrOther)
@@ -82,15 +82,16 @@ func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *snapshot.Set
 	for i := range pods {
 		p := &pods[i]
 		root := causes.Root(p.Name, p.step)
-		answer.Outcome = worse(answer.Outcome, p.outcome())
+		answer.Outcome = worseOutcome(answer.Outcome, p.outcome())
 		key := root.Code
 		if !strings.HasPrefix(root.Subject, "pod/") {
 			key += " " + root.Subject
 		}
-		switch at, known := first[key]; {
+		at, known := first[key]
+		switch {
 		case !known:
 			first[key] = len(answer.Causes)
-			answer.add(podCause(set, p, root))
+			answer.addCause(podCause(set, p, root))
 		case answer.Causes[at].Operation == "" && p.Operation != "": // a step can be called off, which is one more way out
 			alike := answer.Causes[at].Alike
 			answer.Causes[at] = podCause(set, p, root)
@@ -101,17 +102,17 @@ func (r *Reporter) podCauses(ctx context.Context, answer *Why, set *snapshot.Set
 	}
 }
 
-// unhealthy is newer than the set's status, which learns of a dead member within half a minute.
-func (r *Reporter) unhealthy(ctx context.Context, set *snapshot.Set) map[string]cause.Sickness {
+// unhealthyMembers asks the ACM for the unhealthy and unresponsive members. The set's status may lag by half a minute.
+func (r *Reporter) unhealthyMembers(ctx context.Context, set *snapshot.Set) map[string]cause.Sickness {
 	pods := map[string]cause.Sickness{}
-	members, _ := r.members(ctx, set)
-	led := slices.ContainsFunc(slices.Collect(maps.Values(members)), func(m inspect.Member) bool { return m.Role == "leader" })
+	members, _ := r.readMembers(ctx, set)
+	hasLeader := slices.ContainsFunc(slices.Collect(maps.Values(members)), func(m inspect.Member) bool { return m.Role == "leader" })
 	for name, m := range members {
 		if m.Role != inspect.RoleUnhealthy && m.Role != inspect.RoleUnresponsive {
 			continue
 		}
 		pods[name] = cause.Sickness{
-			Silent: m.Role == inspect.RoleUnresponsive, Problem: m.Problem, BesideLeader: led,
+			Silent: m.Role == inspect.RoleUnresponsive, Problem: m.Problem, BesideLeader: hasLeader,
 			NeedsRebuild: m.ProblemFact == inspect.FactNeedsRebuild,
 			DiskFails:    m.ProblemFact == inspect.FactDiskError,
 			Errs:         m.ProblemFact == inspect.FactError,
@@ -120,15 +121,23 @@ func (r *Reporter) unhealthy(ctx context.Context, set *snapshot.Set) map[string]
 	return pods
 }
 
+// podCause returns the Cause of one pod's wait, with its step if it has one.
 func podCause(set *snapshot.Set, p *Pod, root cause.Cause) Cause {
 	c := causeOf(set, p.State, root)
-	c.Subject, c.Outcome, c.Since, c.Verdict = "pod/"+p.Name, worse(c.Outcome, p.outcome()), p.Since, p.Verdict
+	c.Subject = "pod/" + p.Name
+	c.Outcome = worseOutcome(c.Outcome, p.outcome())
+	c.Since = p.Since
+	c.Verdict = p.Verdict
 	c.Reasons = []inspect.Reason{{Code: p.Reason, Message: p.Message}}
 	op := p.step.Operation
 	if op == nil {
 		return c
 	}
-	c.Operation, c.Type, c.Cause, c.Stage, c.Decision = op.Name, op.Spec.Type, op.Spec.Cause, p.step.Stage, p.step.DecisionID
+	c.Operation = op.Name
+	c.Type = op.Spec.Type
+	c.Cause = op.Spec.Cause
+	c.Stage = p.step.Stage
+	c.Decision = p.step.DecisionID
 	if !p.step.State.InFlight() {
 		c.ofPolicy = slices.ContainsFunc(p.step.Reasons, acmrequest.ByPolicy)
 		for _, further := range p.step.Reasons[min(1, len(p.step.Reasons)):] {
@@ -138,7 +147,7 @@ func podCause(set *snapshot.Set, p *Pod, root cause.Cause) Cause {
 	return c
 }
 
-// causeOf is about the root's own subject. The set may be nil.
+// causeOf returns a Cause whose subject is the root cause's own. The set may be nil.
 func causeOf(set *snapshot.Set, state string, root cause.Cause) Cause {
 	c := Cause{
 		Subject: root.Subject, Outcome: Waits, State: state, Since: root.Since, Root: root.Status(), EndsWhen: root.EndsWhen(),
@@ -153,8 +162,8 @@ func causeOf(set *snapshot.Set, state string, root cause.Cause) Cause {
 	return c
 }
 
-// finish puts the gravest cause first, and adds what takes further requests.
-func (r *Reporter) finish(ctx context.Context, a *Why) {
+// completeCauses sorts the most severe cause first, keeps at most maxCauses, and adds the details that take further requests.
+func (r *Reporter) completeCauses(ctx context.Context, a *Why) {
 	slices.SortStableFunc(a.Causes, func(a, b Cause) int { return cause.Compare(a.root, b.root) })
 	for _, left := range a.Causes[min(len(a.Causes), maxCauses):] {
 		a.More += 1 + len(left.Alike)
@@ -162,19 +171,19 @@ func (r *Reporter) finish(ctx context.Context, a *Why) {
 	a.Causes = a.Causes[:min(len(a.Causes), maxCauses)]
 	for i := range a.Causes {
 		c := &a.Causes[i]
-		c.WaysOut, c.Withheld = r.permitted(ctx, c.root.Ways())
+		c.WaysOut, c.Withheld = r.splitByPermission(ctx, c.root.Ways())
 		if !slices.ContainsFunc(c.WaysOut, func(w cause.Way) bool { return !w.CallsOff }) {
 			c.Ask = c.root.WhomToAsk()
 		}
-		c.Details, _ = r.permitted(ctx, c.root.Details())
+		c.Details, _ = r.splitByPermission(ctx, c.root.Details())
 		if c.set == nil {
 			continue
 		}
-		c.Warnings = r.warnings(ctx, c.set, c.root)
+		c.Warnings = r.warningEvents(ctx, c.set, c.root)
 		if state := v1alpha1.InstanceState(c.State); c.Operation != "" && !state.InFlight() {
-			c.InTheWay = obstacles(c.set, strings.TrimPrefix(c.Subject, "pod/"))
+			c.InTheWay = obstaclesOf(c.set, strings.TrimPrefix(c.Subject, "pod/"))
 			c.Calls = callsFor(c)
-			r.explain(ctx, c)
+			r.addRulesAndFacts(ctx, c)
 		}
 	}
 	a.Lacks = r.Lacks
@@ -193,9 +202,9 @@ func callsFor(c *Cause) (calls []string) {
 	return calls
 }
 
-// explain adds the rules and facts behind a policy's reasons. The Operation says which reasons hold: the ACM may have decided again
-// since, or not at all because the operator holds the step back.
-func (r *Reporter) explain(ctx context.Context, c *Cause) {
+// addRulesAndFacts adds the rules and facts behind a policy's reasons. It keeps the Operation's list of reasons: the ACM may have decided
+// again since, or not at all because the operator holds the step back.
+func (r *Reporter) addRulesAndFacts(ctx context.Context, c *Cause) {
 	// An Operation keeps the first message of facts.missing, which is mostly from before the collector's first try.
 	const factsMissing = "facts.missing"
 	ofPolicy := c.root.OfPolicy() || c.ofPolicy
@@ -203,35 +212,41 @@ func (r *Reporter) explain(ctx context.Context, c *Cause) {
 		return
 	}
 	own := strings.TrimPrefix(c.Subject, "pod/")
-	e, asked := r.decision(ctx, c.set, c.Operation, own)
+	e, asked := r.latestDecision(ctx, c.set, c.Operation, own)
 	left := slices.Clone(e.Reasons)
 	for i := range c.Reasons {
-		if at := indexOf(left, c.Reasons[i].Code); at >= 0 {
-			c.Reasons[i], c.Decision, c.DecidedAt = left[at], e.ID, &metav1.Time{Time: e.Time}
+		if at := indexOfCode(left, c.Reasons[i].Code); at >= 0 {
+			c.Reasons[i] = left[at]
+			c.Decision = e.ID
+			c.DecidedAt = &metav1.Time{Time: e.Time}
 			left = slices.Delete(left, at, at+1)
 		}
 	}
-	if pod, operation := c.root.Pod(); c.root.OfPolicy() && (pod != own || operation != c.Operation) {
-		e, asked = r.decision(ctx, c.set, operation, pod)
+	pod, operation := c.root.Pod()
+	isOtherStep := pod != own || operation != c.Operation
+	if c.root.OfPolicy() && isOtherStep {
+		e, asked = r.latestDecision(ctx, c.set, operation, pod)
 	}
 	if ofPolicy {
 		c.Policy = c.set.Spec.Policy
 	}
-	switch at := indexOf(e.Reasons, c.root.Code); {
+	at := indexOfCode(e.Reasons, c.root.Code)
+	switch {
 	case at >= 0 && (c.root.OfPolicy() || c.root.Code == factsMissing):
-		c.Rule, c.Root.Message = &e.Reasons[at], e.Reasons[at].Message
+		c.Rule = &e.Reasons[at]
+		c.Root.Message = e.Reasons[at].Message
 	case asked && c.root.OfPolicy():
-		r.Lack("rules and facts: the ACM no longer has that decision")
+		r.NoteMissing("rules and facts: the ACM no longer has that decision")
 	}
 }
 
-func indexOf(reasons []inspect.Reason, code string) int {
+func indexOfCode(reasons []inspect.Reason, code string) int {
 	return slices.IndexFunc(reasons, func(r inspect.Reason) bool { return r.Code == code })
 }
 
-// decision is the ACM's newest about a step. asked is false if the ACM could not be reached.
-func (r *Reporter) decision(ctx context.Context, set *snapshot.Set, operation, pod string) (e inspect.Explanation, asked bool) {
-	answered, unknown := r.ask(set, "rules and facts", func() (err error) {
+// latestDecision returns the ACM's latest decision about a step. asked is false if the ACM could not be reached.
+func (r *Reporter) latestDecision(ctx context.Context, set *snapshot.Set, operation, pod string) (e inspect.Explanation, asked bool) {
+	answered, unknown := r.tryACM(set, "rules and facts", func() (err error) {
 		e, err = r.ACM.Explain(ctx, set.LiStatefulSet, operation, pod)
 		return err
 	})

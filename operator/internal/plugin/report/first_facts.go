@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	lookEvery = time.Second / 2
-	// staleFor: a MembersVisible that is False may be from before the edit. The operator then looks every five seconds.
+	factsPollInterval = time.Second / 2
+	// staleFor is how long a MembersVisible that is False may still be from before the edit. The operator rechecks it every five seconds.
 	staleFor = 7 * time.Second
 )
 
@@ -37,53 +37,57 @@ type FirstFacts struct {
 	Lacks []string
 }
 
-// Begun is a guard that has just been asked for.
-type Begun struct {
+// NewGuard describes a guard that the user has just requested.
+type NewGuard struct {
 	Sets   []string
 	Policy string
-	// AsksMembers: the policy is known to ask the members, so the sets will get the condition MembersVisible.
+	// AsksMembers is true if the policy is known to query the members, so that the sets will get the condition MembersVisible.
 	AsksMembers bool
-	// ReadyPods is how many pods of a group the operator has to take in. A StatefulSet tells that itself.
+	// ReadyPods is how many pods of a group the operator has to count. For a StatefulSet, its status has that number.
 	ReadyPods int32
 }
 
-// FirstFacts waits at most so long for the ACM to see the members and have facts. It does not fail: the guard has begun whatever it learns.
-func (r *Reporter) FirstFacts(ctx context.Context, b Begun, patience time.Duration) *FirstFacts {
+// FirstFacts waits until the ACM sees the members and has facts, or the timeout ends. It returns no error, since the guard is in place either
+// way.
+func (r *Reporter) FirstFacts(ctx context.Context, b NewGuard, timeout time.Duration) *FirstFacts {
 	f := &FirstFacts{}
 	var sets []*snapshot.Set
-	refusals := 0
-	waiting, cancel := context.WithTimeout(ctx, patience)
+	invisiblePolls := 0
+	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := wait.PollUntilContextCancel(waiting, lookEvery, true, func(context.Context) (_ bool, err error) {
-		sets, err = r.begun(ctx, b)
-		if slices.ContainsFunc(sets, invisible) {
-			refusals++
+	err := wait.PollUntilContextCancel(waiting, factsPollInterval, true, func(context.Context) (_ bool, err error) {
+		sets, err = r.readGuardedSets(ctx, b)
+		if slices.ContainsFunc(sets, membersAreInvisible) {
+			invisiblePolls++
 		}
-		return sets != nil && !slices.ContainsFunc(sets, b.unseen) || refusals > int(staleFor/lookEvery), err
+		allSeen := sets != nil && !slices.ContainsFunc(sets, b.awaitsMembers)
+		staysInvisible := invisiblePolls > int(staleFor/factsPollInterval)
+		return allSeen || staysInvisible, err
 	})
-	switch status := r.Shell.Kubectl(r.Namespace, append([]string{"assent", "status"}, r.Shell.ACMFlags...)...); {
+	status := r.Shell.Kubectl(r.Namespace, append([]string{"assent", "status"}, r.Shell.ACMFlags...)...)
+	switch {
 	case err != nil && !wait.Interrupted(err):
-		r.Lack("the first facts: %v", err)
+		r.NoteMissing("the first facts: %v", err)
 	case sets == nil:
-		r.Lack("the first facts: the operator has not begun the guard within %s; see: %s", patience, status)
+		r.NoteMissing("the first facts: the operator has not begun the guard within %s; see: %s", timeout, status)
 	default:
-		f.visibility(sets)
-		if !slices.ContainsFunc(sets, b.unseen) {
-			r.whoCouldGo(ctx, waiting, sets[0], f)
-			if why := unfounded(f.Steps); why != nil {
+		f.addVisibility(sets)
+		if !slices.ContainsFunc(sets, b.awaitsMembers) {
+			r.previewEvictions(ctx, waiting, sets[0], f)
+			if why := missingFactsReason(f.Steps); why != nil {
 				f.Steps = nil
-				r.Lack("who could go: the ACM has no facts to decide on yet: %s (%s); see: %s", why.Message, why.Code, status)
+				r.NoteMissing("who could go: the ACM has no facts to decide on yet: %s (%s); see: %s", why.Message, why.Code, status)
 			}
 		} else if len(f.Unseen) == 0 {
-			r.Lack("the first facts: the ACM has not seen the members within %s; see: %s", patience, status)
+			r.NoteMissing("the first facts: the ACM has not seen the members within %s; see: %s", timeout, status)
 		}
 	}
 	f.Lacks = r.Lacks
 	return f
 }
 
-// begun is nil until the operator has taken in all sets and their pods.
-func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*snapshot.Set, err error) {
+// readGuardedSets returns the sets of the new guard, or nil until the operator has processed all of them and their pods.
+func (r *Reporter) readGuardedSets(ctx context.Context, b NewGuard) (sets []*snapshot.Set, err error) {
 	first, err := r.Set(ctx, r.Namespace, b.Sets[0])
 	if errors.Is(err, snapshot.ErrNoSet) {
 		return nil, nil
@@ -91,9 +95,8 @@ func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*snapshot.Set, er
 		return nil, err
 	}
 	for _, s := range first.Application {
-		counted := guard.Observes(s.LiStatefulSet) || s.Workload == nil && b.ReadyPods <= s.Status.AvailableReplicas ||
-			s.Workload != nil && min(s.Workload.Status.AvailableReplicas, listatefulset.Replicas(s.LiStatefulSet)) <= s.Status.AvailableReplicas
-		if slices.Contains(b.Sets, s.Name) && s.Spec.Policy == b.Policy && !s.Behind() && counted {
+		counted := b.podsAreCounted(s)
+		if slices.Contains(b.Sets, s.Name) && s.Spec.Policy == b.Policy && !s.StatusIsStale() && counted {
 			sets = append(sets, s)
 		}
 	}
@@ -103,22 +106,36 @@ func (r *Reporter) begun(ctx context.Context, b Begun) (sets []*snapshot.Set, er
 	return sets, nil
 }
 
-func invisible(s *snapshot.Set) bool {
+// podsAreCounted reports whether the set's status counts all available pods of its workload. It is always true in mode Observe.
+func (b NewGuard) podsAreCounted(s *snapshot.Set) bool {
+	if guard.Observes(s.LiStatefulSet) {
+		return true
+	}
+	if s.Workload == nil {
+		return b.ReadyPods <= s.Status.AvailableReplicas
+	}
+	return min(s.Workload.Status.AvailableReplicas, listatefulset.Replicas(s.LiStatefulSet)) <= s.Status.AvailableReplicas
+}
+
+// membersAreInvisible reports whether the set's condition MembersVisible is False.
+func membersAreInvisible(s *snapshot.Set) bool {
 	return meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionMembersVisible)
 }
 
-func (b Begun) unseen(s *snapshot.Set) bool {
+// awaitsMembers reports whether the ACM should see the set's members, and does not yet.
+func (b NewGuard) awaitsMembers(s *snapshot.Set) bool {
 	if c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible); c != nil {
 		return c.Status != metav1.ConditionTrue
 	}
 	return b.AsksMembers
 }
 
-func (f *FirstFacts) visibility(sets []*snapshot.Set) {
+// addVisibility adds the Secrets that the ACM uses for the sets, and the reasons why it cannot see members.
+func (f *FirstFacts) addVisibility(sets []*snapshot.Set) {
 	for _, s := range sets {
 		f.Secrets = append(f.Secrets, s.Status.Secrets...)
 		c := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionMembersVisible)
-		if invisible(s) && !slices.Contains(f.Unseen, c.Message) {
+		if membersAreInvisible(s) && !slices.Contains(f.Unseen, c.Message) {
 			f.Unseen = append(f.Unseen, c.Message)
 		}
 	}
@@ -126,8 +143,9 @@ func (f *FirstFacts) visibility(sets []*snapshot.Set) {
 	f.Secrets = slices.Compact(f.Secrets)
 }
 
-// unfounded is a reason that says that facts are missing, if no pod could go. The first collection may precede the grant of a Secret, or time out.
-func unfounded(steps []Step) *v1alpha1.Reason {
+// missingFactsReason returns a reason about missing facts if no step is approved, and otherwise nil. The first collection may precede the
+// grant of a Secret, or time out.
+func missingFactsReason(steps []Step) *v1alpha1.Reason {
 	if slices.ContainsFunc(steps, func(s Step) bool { return s.Turn > 0 }) {
 		return nil
 	}
@@ -141,35 +159,41 @@ func unfounded(steps []Step) *v1alpha1.Reason {
 	return nil
 }
 
-// settles says whether the step waits out a pause after an election. The ACM counts it from its own first look, however old the leader is.
-func settles(s Step) bool {
+// isSettling reports whether the step waits for the delay after an election. The ACM counts that delay from its own first collection, however
+// old the leader is.
+func isSettling(s Step) bool {
 	return slices.ContainsFunc(s.Reasons, func(why v1alpha1.Reason) bool { return strings.HasSuffix(why.Code, ".settling") })
 }
 
-// whoCouldGo asks until the answer rests on facts, or the waiting ends.
-func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *snapshot.Set, f *FirstFacts) {
-	in, err := r.plannersInput(ctx, set)
+// previewEvictions stores in f the verdict on each pod's eviction, and the leaders. It retries until the verdicts are based on facts, or
+// waiting is done.
+func (r *Reporter) previewEvictions(ctx, waiting context.Context, set *snapshot.Set, f *FirstFacts) {
+	in, err := r.readPlannerInput(ctx, set)
 	if err != nil {
-		r.Lack("who could go: %v", err)
+		r.NoteMissing("who could go: %v", err)
 		return
 	}
 	pods := slices.SortedFunc(slices.Values(in.StatefulPods), func(a, b v1alpha1.StatefulPod) int { return strings.Compare(a.Name, b.Name) })
 	if len(pods) > maxTurns {
-		r.Lack("who could go: only the first %d of %d pods were asked about", maxTurns, len(pods))
+		r.NoteMissing("who could go: only the first %d of %d pods were asked about", maxTurns, len(pods))
 	}
 	var evictions []dryrun.Step
 	for _, p := range pods[:min(len(pods), maxTurns)] {
-		evictions = append(evictions, slices.DeleteFunc(dryrun.Drain(in, map[string]bool{p.Status.Node: true}), func(s dryrun.Step) bool { return s.Pod != p.Name })...)
+		drain := dryrun.Drain(in, map[string]bool{p.Status.Node: true})
+		evictions = append(evictions, slices.DeleteFunc(drain, func(s dryrun.Step) bool { return s.Pod != p.Name })...)
 	}
 	answered := false
-	_ = wait.PollUntilContextCancel(waiting, lookEvery, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
-		f.Steps, answered = r.eachAlone(ctx, set, evictions)
-		return !answered || unfounded(f.Steps) == nil && !slices.ContainsFunc(f.Steps, settles), nil
+	_ = wait.PollUntilContextCancel(waiting, factsPollInterval, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
+		f.Steps, answered = r.previewEachAlone(ctx, set, evictions)
+		if !answered {
+			return true, nil
+		}
+		return missingFactsReason(f.Steps) == nil && !slices.ContainsFunc(f.Steps, isSettling), nil
 	})
 	if !answered {
 		return
 	}
-	members, _ := r.members(ctx, set)
+	members, _ := r.readMembers(ctx, set)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if members[name].Role == "leader" {
 			f.Leaders = append(f.Leaders, name)
@@ -177,11 +201,11 @@ func (r *Reporter) whoCouldGo(ctx, waiting context.Context, set *snapshot.Set, f
 	}
 }
 
-// eachAlone judges each eviction as if it were the only one.
-func (r *Reporter) eachAlone(ctx context.Context, set *snapshot.Set, evictions []dryrun.Step) (steps []Step, answered bool) {
+// previewEachAlone previews each eviction as if it were the only one.
+func (r *Reporter) previewEachAlone(ctx context.Context, set *snapshot.Set, evictions []dryrun.Step) (steps []Step, answered bool) {
 	for _, eviction := range evictions {
-		t := &turns{Reporter: r, set: set, preview: &Preview{}}
-		t.take(ctx, []dryrun.Step{eviction}, false)
+		t := &turnOrder{Reporter: r, set: set, preview: &Preview{}}
+		t.addSteps(ctx, []dryrun.Step{eviction}, false)
 		if t.preview.Unanswered {
 			return steps, false
 		}

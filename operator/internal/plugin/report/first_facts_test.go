@@ -36,7 +36,7 @@ func reporterOf(t *testing.T, visible metav1.ConditionStatus) *Reporter {
 
 func TestFirstFactsSayWhyThereAreNone(t *testing.T) {
 	facts := func(visible metav1.ConditionStatus, policy string) *FirstFacts {
-		return reporterOf(t, visible).FirstFacts(t.Context(), Begun{Sets: []string{"db"}, Policy: policy, AsksMembers: true}, time.Nanosecond)
+		return reporterOf(t, visible).FirstFacts(t.Context(), NewGuard{Sets: []string{"db"}, Policy: policy, AsksMembers: true}, time.Nanosecond)
 	}
 	const see = " within 1ns; see: kubectl assent status -n shop"
 	require.Equal(t, &FirstFacts{Secrets: []string{"auth"}}, facts(metav1.ConditionTrue, "etcd"))
@@ -88,7 +88,7 @@ func withOnePod(t *testing.T, acm collecting) *Reporter {
 
 func TestFirstFactsWaitForFacts(t *testing.T) {
 	after := func(t *testing.T, code string, delay time.Duration) *FirstFacts {
-		return withOnePod(t, collecting{code: code, until: time.Now().Add(delay)}).FirstFacts(t.Context(), Begun{Sets: []string{"db"}, Policy: "etcd"}, 20*time.Second)
+		return withOnePod(t, collecting{code: code, until: time.Now().Add(delay)}).FirstFacts(t.Context(), NewGuard{Sets: []string{"db"}, Policy: "etcd"}, 20*time.Second)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		for _, code := range []string{"facts.missing", "quorum.unknown"} {

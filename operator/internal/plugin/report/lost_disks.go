@@ -19,9 +19,9 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// judgeLostDisk asks about the loss of a guarded pod's local disk, as the operator does once the drain itself is approved.
-// The answer holds the step if the node is known to go for good. Otherwise it is a note.
-func (r *Reporter) judgeLostDisk(ctx context.Context, preview *Preview, a *Application, set *snapshot.Set, in operation.Input, p *v1alpha1.StatefulPod) {
+// previewLostDisk previews the loss of a guarded pod's local disk, which the operator evaluates once the drain itself is approved. If the node
+// is known to be removed permanently, the verdict replaces the step's. Otherwise it becomes a note.
+func (r *Reporter) previewLostDisk(ctx context.Context, preview *Preview, a *Application, set *snapshot.Set, in operation.Input, p *v1alpha1.StatefulPod) {
 	note := fmt.Sprintf("if node %s goes for good, the data of %s goes with it", p.Status.Node, p.Name)
 	switch {
 	case rebuild.HasConsent(set.LiStatefulSet, p):
@@ -29,26 +29,29 @@ func (r *Reporter) judgeLostDisk(ctx context.Context, preview *Preview, a *Appli
 	case rebuild.Refusal(set.LiStatefulSet) == "":
 		note += fmt.Sprintf("; to have it rebuilt, annotate %s with %s=%s", guard.Edited(set.LiStatefulSet), guard.Option("disruption.lostDisk"), v1alpha1.LostDiskRebuild)
 	}
-	held := r.holdOfLoss(ctx, set, in, p)
+	held := r.lostDiskVerdict(ctx, set, in, p)
 	at := slices.IndexFunc(a.Steps, func(s Step) bool { return s.Pod == p.Name })
 	switch {
 	case len(held.Reasons) == 0:
-	case at < 0 || !r.goesForGood(ctx, p.Status.Node):
+	case at < 0 || !r.isRemovedPermanently(ctx, p.Status.Node):
 		note += fmt.Sprintf(". That would be held: %s: %s", held.Reasons[0].Code, held.Reasons[0].Message)
 	case a.Steps[at].Verdict != string(acmrequest.Deny):
 		step := &a.Steps[at]
-		step.Turn, step.Note, step.Verdict, step.Reasons = 0, "", string(held.Verdict), held.Reasons
-		preview.Outcome = worse(preview.Outcome, step.outcome())
+		step.Turn = 0
+		step.Note = ""
+		step.Verdict = string(held.Verdict)
+		step.Reasons = held.Reasons
+		preview.Outcome = worseOutcome(preview.Outcome, step.outcome())
 	}
 	a.Notes = append(a.Notes, note)
 }
 
-// holdOfLoss returns a verdict without reasons if nothing is known to hold the loss.
-func (r *Reporter) holdOfLoss(ctx context.Context, set *snapshot.Set, in operation.Input, p *v1alpha1.StatefulPod) (held inspect.Verdict) {
+// lostDiskVerdict returns the verdict that blocks the loss of the pod's disk. It has no reasons if nothing is known to block it.
+func (r *Reporter) lostDiskVerdict(ctx context.Context, set *snapshot.Set, in operation.Input, p *v1alpha1.StatefulPod) (held inspect.Verdict) {
 	if why := dryrun.LostDisk(in, p); why.Code != "" {
 		return inspect.Verdict{Verdict: acmrequest.Defer, Reasons: []v1alpha1.Reason{why}}
 	}
-	r.ask(set, "verdicts", func() (err error) {
+	r.tryACM(set, "verdicts", func() (err error) {
 		held, err = r.ACM.PreviewLostDisk(ctx, set.LiStatefulSet, p.Name, dryrun.CauseOfLoss(set.LiStatefulSet, p))
 		return err
 	})
@@ -58,8 +61,9 @@ func (r *Reporter) holdOfLoss(ctx context.Context, set *snapshot.Set, in operati
 	return held
 }
 
-// goesForGood knows the mark and the autoscalers, but not the operator's --drainer. It is false if the node cannot be read.
-func (r *Reporter) goesForGood(ctx context.Context, name string) bool {
+// isRemovedPermanently reports whether the node's mark or an autoscaler shows that it will not return. The operator's --drainer is not known
+// here. It returns false if the node cannot be read.
+func (r *Reporter) isRemovedPermanently(ctx context.Context, name string) bool {
 	node := &corev1.Node{}
 	drainers, err := maintenance.ParseDrainers(nil)
 	return err == nil && r.Client.Get(ctx, client.ObjectKey{Name: name}, node) == nil && drainers.GoesForGood(node)

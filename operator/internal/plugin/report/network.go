@@ -18,12 +18,12 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// unansweredPort finds a port in the ACM's words. Nothing else tells the ports of a bundle that is not shipped.
+// unansweredPort finds a port in the ACM's message. That is the only source for the ports of a bundle that is not shipped.
 var unansweredPort = regexp.MustCompile(`port (\d{1,5}) takes no connection`)
 
 // readNetwork fills in the Network of a set whose members the ACM cannot see. A report can do without, so errors are only noted.
 func (r *Reporter) readNetwork(ctx context.Context, set *snapshot.Set) {
-	if set.Network != nil || !invisible(set) {
+	if set.Network != nil || !membersAreInvisible(set) {
 		return
 	}
 	pods := &corev1.PodList{}
@@ -35,7 +35,7 @@ func (r *Reporter) readNetwork(ctx context.Context, set *snapshot.Set) {
 		r.List(ctx, "networkpolicies", policies, in),
 	)
 	if err != nil {
-		r.Lack("the members' network: %v", err)
+		r.NoteMissing("the members' network: %v", err)
 		return
 	}
 	var ports []int

@@ -11,7 +11,8 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// operatorIsDown asks once for each report. The role edit may not read the operator's pods or its Lease, but it may create an Inspection.
+// operatorIsDown reports whether the operator fails to answer an Inspection. It checks once for each report. The role edit may not read the
+// operator's pods or its Lease, but it may create an Inspection.
 func (r *Reporter) operatorIsDown(ctx context.Context, set *snapshot.Set) bool {
 	if r.operatorDown == nil {
 		r.operatorDown = new(r.ACM != nil && r.ACM.OperatorIsSilent(ctx, set.LiStatefulSet))
@@ -19,14 +20,14 @@ func (r *Reporter) operatorIsDown(ctx context.Context, set *snapshot.Set) bool {
 	return *r.operatorDown
 }
 
-// addOperatorDown adds the cause that comes before all others, which are from before the operator stopped.
-// The pod is one that is to leave its node, or "".
+// addOperatorDown adds a cause if the operator is down. It ranks above all others, which date from before the operator stopped. pod names a
+// pod that has to leave its node, or is "".
 func (r *Reporter) addOperatorDown(ctx context.Context, a *Why, set *snapshot.Set, pod string) {
 	if !r.operatorIsDown(ctx, set) {
 		return
 	}
 	a.Causes = slices.DeleteFunc(a.Causes, func(c Cause) bool { return c.set == set && c.Root.Code == "" && pod == "" })
-	a.add(causeOf(set, "Waiting", set.Causes(r.Shell, nil).OperatorDown(pod)))
+	a.addCause(causeOf(set, "Waiting", set.Causes(r.Shell, nil).OperatorDown(pod)))
 }
 
 // noteOperatorDown warns that the statuses in a report may be outdated, and reports whether it has.
@@ -34,9 +35,9 @@ func (r *Reporter) noteOperatorDown(ctx context.Context, set *snapshot.Set) bool
 	down := r.operatorIsDown(ctx, set)
 	switch {
 	case down && r.Suspended:
-		r.Lack("the current state: Assent's operator does not answer")
+		r.NoteMissing("the current state: Assent's operator does not answer")
 	case down:
-		r.Lack("the current state: Assent's operator does not answer. Until it runs, updates, scale-ins and drains do not go on")
+		r.NoteMissing("the current state: Assent's operator does not answer. Until it runs, updates, scale-ins and drains do not go on")
 	}
 	return down
 }

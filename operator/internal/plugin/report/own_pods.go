@@ -17,7 +17,9 @@ func (r *Reporter) addOwnPods(ctx context.Context, a *Why, node *corev1.Node) er
 	if !node.Spec.Unschedulable {
 		return nil
 	}
-	pods, pdbs, where := &corev1.PodList{}, &policyv1.PodDisruptionBudgetList{}, client.InNamespace(r.Shell.SystemNamespace)
+	pods := &corev1.PodList{}
+	pdbs := &policyv1.PodDisruptionBudgetList{}
+	where := client.InNamespace(r.Shell.SystemNamespace)
 	if err := r.List(ctx, "pods", pods, where); err != nil {
 		return err
 	}
@@ -26,11 +28,14 @@ func (r *Reporter) addOwnPods(ctx context.Context, a *Why, node *corev1.Node) er
 	}
 	for i := range pods.Items {
 		pod := &pods.Items[i]
-		if name := pod.Labels["app.kubernetes.io/name"]; name != "assent-operator" && name != "assent-acm" || pod.Spec.NodeName != node.Name || !statefulpod.Ready(pod) {
+		name := pod.Labels["app.kubernetes.io/name"]
+		isOwn := name == "assent-operator" || name == "assent-acm"
+		if !isOwn || pod.Spec.NodeName != node.Name || !statefulpod.Ready(pod) {
 			continue
 		}
-		if _, held := workload.PDBsOf(pod, "", pdbs.Items); len(held) > 0 && held[0].Status.DisruptionsAllowed == 0 {
-			a.add(causeOf(nil, "Waiting", cause.OfOwnPod(r.Shell, pod, held[0].Name)))
+		_, covering := workload.PDBsOf(pod, "", pdbs.Items)
+		if len(covering) > 0 && covering[0].Status.DisruptionsAllowed == 0 {
+			a.addCause(causeOf(nil, "Waiting", cause.OfOwnPod(r.Shell, pod, covering[0].Name)))
 		}
 	}
 	return nil

@@ -43,9 +43,10 @@ type Pod struct {
 	unavailable string
 }
 
-// rank puts first what tells most about a wait.
-func (p *Pod) rank() int {
-	switch state := v1alpha1.InstanceState(p.State); {
+// sortRank returns a lower number for a pod that explains more about a wait.
+func (p *Pod) sortRank() int {
+	state := v1alpha1.InstanceState(p.State)
+	switch {
 	case p.own.NeedsPerson():
 		return 0
 	case state == v1alpha1.Holding: // the others wait for this pod, and it waits for its node
@@ -60,16 +61,17 @@ func (p *Pod) rank() int {
 	return 5
 }
 
-// concerns says whether the pod is to leave the node, or else is or was last on it.
-func (p *Pod) concerns(node string) bool {
+// belongsToNode reports whether the pod's step takes it off the node. Without such a step, it reports whether the pod is or last was on the
+// node.
+func (p *Pod) belongsToNode(node string) bool {
 	if op := p.step.Operation; op != nil && op.Spec.Target.Node != "" {
 		return op.Spec.Target.Node == node
 	}
 	return p.Node == node
 }
 
-// hasLeft says whether no Pod of that name is on the node anymore that it concerns.
-func (p *Pod) hasLeft() bool {
+// hasLeftNode reports whether the Pod is gone from the node that it belongs to.
+func (p *Pod) hasLeftNode() bool {
 	op := p.step.Operation
 	moved := op != nil && op.Spec.Target.Node != "" && p.step.State == v1alpha1.Verifying && p.step.Stage == v1alpha1.StageRemove
 	return moved || p.own.Code == cause.CodeNodeClosed || p.own.Code == cause.CodeUnschedulable || p.own.Code == cause.CodePVCLost
@@ -85,76 +87,85 @@ func (p *Pod) outcome() Outcome {
 	return Waits
 }
 
-// podsOf lists a set's pods, what waits first.
+// podsOf returns a set's pods, the waiting ones first.
 func podsOf(set *snapshot.Set, causes *cause.Finder) []Pod {
-	byName, stepped := make(map[string]*v1alpha1.StatefulPod, len(set.StatefulPods)), map[string]bool{}
+	byName := make(map[string]*v1alpha1.StatefulPod, len(set.StatefulPods))
+	hasStep := map[string]bool{}
 	for i := range set.StatefulPods {
 		byName[set.StatefulPods[i].Name] = &set.StatefulPods[i]
 	}
 	var pods []Pod
 	for _, step := range set.Steps() {
-		pods, stepped[step.Pod] = append(pods, withStep(step, byName[step.Pod])), true
+		pods = append(pods, podWithStep(step, byName[step.Pod]))
+		hasStep[step.Pod] = true
 	}
 	for name, s := range byName {
-		if !stepped[name] {
-			pods = append(pods, atRest(s))
+		if !hasStep[name] {
+			pods = append(pods, idlePod(s))
 		}
 	}
 	for i := range pods {
 		p := &pods[i]
 		p.own = causes.Own(p.Name, p.step)
-		if p.Message, p.EndsWhen = p.own.Message, p.own.EndsWhen(); p.own.Code != cause.CodeUnderWay {
+		p.Message = p.own.Message
+		p.EndsWhen = p.own.EndsWhen()
+		if p.own.Code != cause.CodeUnderWay {
 			p.Reason = p.own.Code
 		}
 	}
 	slices.SortFunc(pods, func(a, b Pod) int {
-		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.index, b.index), strings.Compare(a.Name, b.Name), strings.Compare(a.Operation, b.Operation))
+		return cmp.Or(cmp.Compare(a.sortRank(), b.sortRank()), cmp.Compare(a.index, b.index), strings.Compare(a.Name, b.Name), strings.Compare(a.Operation, b.Operation))
 	})
 	return pods
 }
 
-// atRest is the pod as its StatefulPod tells.
-func atRest(s *v1alpha1.StatefulPod) Pod {
+// idlePod returns the Pod entry for a StatefulPod, without a step.
+func idlePod(s *v1alpha1.StatefulPod) Pod {
 	p := Pod{
 		Name: s.Name, State: Available, Available: s.Status.Available, Node: s.Status.Node, Revision: cmp.Or(s.Status.PodRevision, s.Spec.Revision),
 		Since: s.Status.Since, index: s.Spec.Index,
 	}
 	if !p.Available {
-		p.State, p.unavailable = Unavailable, cmp.Or(s.Status.Message, "not available")
+		p.State = Unavailable
+		p.unavailable = cmp.Or(s.Status.Message, "not available")
 	}
 	return p
 }
 
-// withStep is the pod as its step tells. s is nil for a pod that is yet to be added.
-func withStep(step cause.Step, s *v1alpha1.StatefulPod) Pod {
+// podWithStep returns the Pod entry for a step. s is nil for a pod that is yet to be added.
+func podWithStep(step cause.Step, s *v1alpha1.StatefulPod) Pod {
 	p := Pod{Name: step.Pod, index: step.Index}
 	if s != nil {
-		p = atRest(s)
+		p = idlePod(s)
 	}
-	p.State, p.Operation, p.Verdict, p.Since, p.step = string(step.State), step.Operation.Name, step.Verdict, step.Since, step
+	p.State = string(step.State)
+	p.Operation = step.Operation.Name
+	p.Verdict = step.Verdict
+	p.Since = step.Since
+	p.step = step
 	return p
 }
 
-// waitsInLine says whether the code only says that other pods come first.
+// waitsInLine reports whether the reason code only means that other pods come first.
 func waitsInLine(code string) bool {
 	return code == acmrequest.CodeCapFull || code == acmrequest.CodeNotAsked
 }
 
-// Obstacle is a pod that uses up what the application can spare.
+// Obstacle is a pod that is down or in flight, and so counts against the application's cap.
 type Obstacle struct {
 	Namespace string `json:"namespace"`
 	Pod       string `json:"pod"`
 	Message   string `json:"message"`
 }
 
-// maxObstacles are named for one application.
+// maxObstacles limits the obstacles that are listed for one application.
 const maxObstacles = 5
 
-// obstacles are the application's pods that are down or in flight, but for one.
-func obstacles(set *snapshot.Set, but string) []Obstacle {
+// obstaclesOf returns the application's pods that are down or in flight, except the named one.
+func obstaclesOf(set *snapshot.Set, except string) []Obstacle {
 	var all []Obstacle
 	for _, c := range set.Causes(cause.Shell{}, nil).Obstacles() {
-		if pod, _ := c.Pod(); pod != "" && pod != but && len(all) < maxObstacles {
+		if pod, _ := c.Pod(); pod != "" && pod != except && len(all) < maxObstacles {
 			all = append(all, Obstacle{set.Namespace, pod, c.Message})
 		}
 	}

@@ -22,13 +22,13 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Preview tells what would happen. Nothing is changed or reserved.
+// Preview describes what a drain or an edit would do. Nothing is changed or reserved.
 type Preview struct {
 	Outcome      Outcome       `json:"outcome"`
 	Applications []Application `json:"applications"`
 	// Others have pods with PVCs on the nodes of a drain. They do not change the outcome.
-	Others []Other `json:"others,omitempty"`
-	// Unanswered: the ACM was needed and did not answer.
+	Others []UnguardedApplication `json:"others,omitempty"`
+	// Unanswered is true if the ACM was needed and did not answer.
 	Unanswered bool     `json:"unanswered,omitempty"`
 	Lacks      []string `json:"lacks,omitempty"`
 }
@@ -56,23 +56,23 @@ type Step struct {
 	Node    string                 `json:"node,omitempty"`
 	Verdict string                 `json:"verdict,omitempty"`
 	Reasons []v1alpha1.Reason      `json:"reasons,omitempty"`
-	// Needs are the actions that the policy wants of the application first.
+	// Needs are the actions that the policy requires of the application first.
 	Needs []string `json:"needs,omitempty"`
-	// Note says what else there is to know, such as why nobody was asked.
+	// Note has further information, such as why the step was not evaluated.
 	Note string `json:"note,omitempty"`
 }
 
-// PreviewDrain is about a node, or about all nodes of a zone: zone=NAME.
+// PreviewDrain previews the drain of a node, or of all nodes of a zone if the target is zone=NAME.
 func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, error) {
-	scanned, err := r.scanned(ctx)
+	scanned, err := r.scanAllNamespaces(ctx)
 	var sets []*snapshot.Set
 	if err == nil && !scanned.NotInstalled {
-		sets, err = r.Everywhere(ctx, r.Namespace)
+		sets, err = r.SetsOfAllNamespaces(ctx, r.Namespace)
 	}
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := r.nodesOf(ctx, strings.TrimPrefix(target, "node/"), sets, scanned)
+	nodes, err := r.resolveNodes(ctx, strings.TrimPrefix(target, "node/"), sets, scanned)
 	if err != nil {
 		return nil, err
 	}
@@ -80,27 +80,29 @@ func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, e
 	if err != nil {
 		return nil, err
 	}
-	preview.Others = othersOn(nodes, scanned)
+	preview.Others = unguardedOnNodes(nodes, scanned)
 	return preview, nil
 }
 
+// previewNodes previews the drain of the nodes for each application that has a pod on one of them.
 func (r *Reporter) previewNodes(ctx context.Context, sets []*snapshot.Set, nodes map[string]bool) (*Preview, error) {
-	preview, seen := &Preview{Outcome: Done, Applications: []Application{}}, map[*snapshot.Set]bool{}
+	preview := &Preview{Outcome: Done, Applications: []Application{}}
+	seen := map[*snapshot.Set]bool{}
+	isOnNodes := func(p v1alpha1.StatefulPod) bool { return nodes[p.Status.Node] }
 	for _, set := range sets {
-		if seen[set.Application[0]] || !set.HoldsBack(v1alpha1.HeldDrains) ||
-			!slices.ContainsFunc(set.StatefulPods, func(p v1alpha1.StatefulPod) bool { return nodes[p.Status.Node] }) {
+		if seen[set.Application[0]] || !set.WaitsForPolicy(v1alpha1.HeldDrains) || !slices.ContainsFunc(set.StatefulPods, isOnNodes) {
 			continue
 		}
 		seen[set.Application[0]] = true
-		in, err := r.plannersInput(ctx, set)
+		in, err := r.readPlannerInput(ctx, set)
 		if err != nil {
 			return nil, err
 		}
-		a := r.judge(ctx, preview, set, dryrun.Drain(in, nodes), false)
+		a := r.previewApplication(ctx, preview, set, dryrun.Drain(in, nodes), false)
 		for _, own := range set.Application {
 			for i := range own.StatefulPods {
 				if p := &own.StatefulPods[i]; nodes[p.Status.Node] && maintenance.CannotSwap(p) {
-					r.judgeLostDisk(ctx, preview, a, own, in, p)
+					r.previewLostDisk(ctx, preview, a, own, in, p)
 				}
 			}
 		}
@@ -109,7 +111,8 @@ func (r *Reporter) previewNodes(ctx context.Context, sets []*snapshot.Set, nodes
 	return preview, nil
 }
 
-func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*snapshot.Set, scanned *scan.Report) (map[string]bool, error) {
+// resolveNodes returns the nodes that the target names: one node, or those of zone=NAME. It fails if there are none.
+func (r *Reporter) resolveNodes(ctx context.Context, target string, sets []*snapshot.Set, scanned *scan.Report) (map[string]bool, error) {
 	zones, err := r.Zones(ctx)
 	if err != nil {
 		return nil, err
@@ -118,9 +121,11 @@ func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*snapshot.
 	if zones == nil {
 		zones = r.zonesOfPods(ctx, sets, scanned, isZone)
 	}
-	nodes, known := map[string]bool{}, map[string]bool{}
+	nodes := map[string]bool{}
+	known := map[string]bool{}
 	for node, z := range zones {
-		if isZone && z == zone && z != "" || node == target {
+		inZone := isZone && z == zone && z != ""
+		if inZone || node == target {
 			nodes[node] = true
 		}
 		known[z] = true
@@ -136,12 +141,12 @@ func (r *Reporter) nodesOf(ctx context.Context, target string, sets []*snapshot.
 	return nil, fmt.Errorf("no node %.80q is known; write a node's name, or zone=NAME%s", target, lacks)
 }
 
-// zonesOfPods stands in for the list of nodes, for an account that may not read it.
+// zonesOfPods returns the nodes of the pods, and with askACM their zones. It replaces the list of nodes for a user who may not read it.
 func (r *Reporter) zonesOfPods(ctx context.Context, sets []*snapshot.Set, scanned *scan.Report, askACM bool) map[string]string {
 	if askACM {
-		r.Lack("nodes without Assent's pods: you may not list nodes")
+		r.NoteMissing("nodes without Assent's pods: you may not list nodes")
 	} else {
-		r.Lack("nodes without your stateful pods: you may not list nodes")
+		r.NoteMissing("nodes without your stateful pods: you may not list nodes")
 	}
 	zones := map[string]string{}
 	for i := range scanned.Applications {
@@ -156,9 +161,9 @@ func (r *Reporter) zonesOfPods(ctx context.Context, sets []*snapshot.Set, scanne
 			}
 			continue
 		}
-		members, unknown := r.members(ctx, set)
+		members, unknown := r.readMembers(ctx, set)
 		if unknown {
-			r.Lack("the zones of set %s/%s: the ACM has not looked at it lately", set.Namespace, set.Name)
+			r.NoteMissing("the zones of set %s/%s: the ACM has not looked at it lately", set.Namespace, set.Name)
 		}
 		for i := range set.StatefulPods {
 			if zone := members[set.StatefulPods[i].Name].Zone; zone != "" {
@@ -170,50 +175,64 @@ func (r *Reporter) zonesOfPods(ctx context.Context, sets []*snapshot.Set, scanne
 	return zones
 }
 
-// plannersInput is the set's application as the operator's planners take it. They cannot do with a part.
-func (r *Reporter) plannersInput(ctx context.Context, set *snapshot.Set) (operation.Input, error) {
+// readPlannerInput reads the set's application as the operator's planners need it. It fails if a part is missing, since they need all of it.
+func (r *Reporter) readPlannerInput(ctx context.Context, set *snapshot.Set) (operation.Input, error) {
 	in := operation.Input{Application: set.ApplicationKey(), Now: r.Now}
-	revisions, statefulPods := &v1alpha1.RevisionList{}, &v1alpha1.StatefulPodList{}
-	indexes, pods, budgets := &v1alpha1.PodIndexList{}, &corev1.PodList{}, &policyv1.PodDisruptionBudgetList{}
-	namespace, of := client.InNamespace(set.Namespace), client.MatchingLabels{v1alpha1.LabelApplication: set.ApplicationName()}
+	revisions := &v1alpha1.RevisionList{}
+	statefulPods := &v1alpha1.StatefulPodList{}
+	indexes := &v1alpha1.PodIndexList{}
+	pods := &corev1.PodList{}
+	pdbs := &policyv1.PodDisruptionBudgetList{}
+	namespace := client.InNamespace(set.Namespace)
+	ofApplication := client.MatchingLabels{v1alpha1.LabelApplication: set.ApplicationName()}
 	if err := errors.Join(
-		r.Client.List(ctx, revisions, namespace, of), r.Client.List(ctx, statefulPods, namespace, of), r.Client.List(ctx, indexes, namespace, of),
-		r.Client.List(ctx, pods, namespace, of), r.List(ctx, "poddisruptionbudgets", budgets, namespace),
+		r.Client.List(ctx, revisions, namespace, ofApplication),
+		r.Client.List(ctx, statefulPods, namespace, ofApplication),
+		r.Client.List(ctx, indexes, namespace, ofApplication),
+		r.Client.List(ctx, pods, namespace, ofApplication),
+		r.List(ctx, "poddisruptionbudgets", pdbs, namespace),
 	); err != nil {
 		return in, fmt.Errorf("reading application %s: %w", set.ApplicationKey(), err)
 	}
-	in.Revisions, in.StatefulPods, in.Indexes, in.Pods, in.PDBs = revisions.Items, statefulPods.Items, indexes.Items, pods.Items, budgets.Items
+	in.Revisions = revisions.Items
+	in.StatefulPods = statefulPods.Items
+	in.Indexes = indexes.Items
+	in.Pods = pods.Items
+	in.PDBs = pdbs.Items
 	for _, s := range set.Application {
 		in.Sets = append(in.Sets, *s.LiStatefulSet)
 	}
 	return in, nil
 }
 
-// Edit is a set as it would be. FromTheTop: its pods are updated from the highest index down.
+// Edit is a set before and after a simulated edit.
 type Edit struct {
-	Set        *snapshot.Set
-	Edited     *v1alpha1.LiStatefulSet
+	Set    *snapshot.Set
+	Edited *v1alpha1.LiStatefulSet
+	// FromTheTop is true if the pods are updated from the highest index down.
 	FromTheTop bool
 	// History has the set's revisions, by name.
 	History map[string]operation.Template
 }
 
-func (e Edit) notHeld() (steps v1alpha1.Holds) {
-	holds, now := snapshot.Holds(e.Edited), e.Set.LiStatefulSet
-	if !holds.Has(v1alpha1.HeldRollouts) && workload.FactsOf(e.Edited).Revision != workload.FactsOf(now).Revision {
+// stepsNotHeld returns the kinds of step that the edit causes, and that do not wait for the policy.
+func (e Edit) stepsNotHeld() (steps v1alpha1.Holds) {
+	holds := snapshot.HeldSteps(e.Edited)
+	current := e.Set.LiStatefulSet
+	if !holds.Has(v1alpha1.HeldRollouts) && workload.FactsOf(e.Edited).Revision != workload.FactsOf(current).Revision {
 		steps = append(steps, v1alpha1.HeldRollouts)
 	}
-	if !holds.Has(v1alpha1.HeldScaleIns) && listatefulset.Replicas(e.Edited) < listatefulset.Replicas(now) {
+	if !holds.Has(v1alpha1.HeldScaleIns) && listatefulset.Replicas(e.Edited) < listatefulset.Replicas(current) {
 		steps = append(steps, v1alpha1.HeldScaleIns)
 	}
 	return steps
 }
 
-// PreviewEdits is about edits of sets. Each is judged alone.
+// PreviewEdits previews edits of sets. Each edit is evaluated alone.
 func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, error) {
 	preview := &Preview{Outcome: Done, Applications: []Application{}}
 	for _, e := range edits {
-		in, err := r.plannersInput(ctx, e.Set)
+		in, err := r.readPlannerInput(ctx, e.Set)
 		if err != nil {
 			return nil, err
 		}
@@ -222,16 +241,18 @@ func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, er
 		if err != nil {
 			return nil, fmt.Errorf("set %s: %w", e.Set.Name, err)
 		}
-		holds := snapshot.Holds(e.Edited)
+		holds := snapshot.HeldSteps(e.Edited)
 		steps = slices.DeleteFunc(steps, func(s dryrun.Step) bool {
-			return s.Type == v1alpha1.Deployment && !holds.Has(v1alpha1.HeldRollouts) || s.Type == v1alpha1.ScaleIn && !holds.Has(v1alpha1.HeldScaleIns)
+			isUnheldRollout := s.Type == v1alpha1.Deployment && !holds.Has(v1alpha1.HeldRollouts)
+			isUnheldScaleIn := s.Type == v1alpha1.ScaleIn && !holds.Has(v1alpha1.HeldScaleIns)
+			return isUnheldRollout || isUnheldScaleIn
 		})
-		a := r.judge(ctx, preview, e.Set, steps, e.FromTheTop)
-		a.NotHeld = e.notHeld()
+		a := r.previewApplication(ctx, preview, e.Set, steps, e.FromTheTop)
+		a.NotHeld = e.stepsNotHeld()
 		if revision := e.Edited.Spec.Revision; revision != "" {
 			a.Notes = append(a.Notes, "spec.revision keeps the set at "+revision+", so an edit of spec.template has no effect")
 		}
-		if e.Edited.Spec.Policy != e.Set.Spec.Policy { // a question about another policy would change what the ACM collects for the running set
+		if e.Edited.Spec.Policy != e.Set.Spec.Policy { // a request with another policy would change what the ACM collects for the running set
 			a.Notes = append(a.Notes, "these are the verdicts of policy "+e.Set.Spec.Policy+"; after the edit, "+e.Edited.Spec.Policy+" decides")
 		}
 	}

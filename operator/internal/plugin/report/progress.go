@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Progress counts the steps of what goes on in a set.
+// Progress counts the steps of a set's current change.
 type Progress struct {
 	Done  int `json:"done"`
 	Total int `json:"total"`
@@ -18,23 +18,26 @@ type Progress struct {
 }
 
 const (
-	// gap is the longest pause between two Operations of one change. A scale-in has one for each pod, and a rollout one for each block.
-	gap = 5 * time.Second
-	// overdue is how many usual steps may pass without an end before the pace says nothing anymore.
-	overdue = 3
-	// longStep may be a wait.
+	// maxOperationGap is the longest pause between two Operations of one change. A scale-in has one for each pod, and a rollout one for each block.
+	maxOperationGap = 5 * time.Second
+	// overdueFactor is how many average step durations may pass without a finished step before no estimate is given.
+	overdueFactor = 3
+	// longStep is the duration above which a step may have been waiting for something.
 	longStep = time.Minute
 )
 
-// progressOf is nil while no Operation is open.
+// progressOf returns the progress of the set's open Operations, or nil if there are none.
 func progressOf(s *snapshot.Set, now time.Time) *Progress {
 	steps := s.Steps()
 	if len(steps) == 0 {
 		return nil
 	}
-	types, began, leaving := map[v1alpha1.OperationType]bool{}, now, 0
+	types := map[v1alpha1.OperationType]bool{}
+	began := now
+	leaving := 0
 	for _, step := range steps {
-		types[step.Operation.Spec.Type], began = true, earlier(began, step.Operation.CreationTimestamp.Time)
+		types[step.Operation.Spec.Type] = true
+		began = earlierTime(began, step.Operation.CreationTimestamp.Time)
 		if step.Operation.Spec.Type == v1alpha1.ScaleIn {
 			leaving++
 		}
@@ -43,27 +46,35 @@ func progressOf(s *snapshot.Set, now time.Time) *Progress {
 	if leaving > 0 { // the further pods of a scale-in have no Operation yet
 		left += max(0, int(s.Status.Replicas-listatefulset.Replicas(s.LiStatefulSet))-leaving)
 	}
-	began, ends := succeeded(s.Operations, types, began)
+	began, ends := succeededStepTimes(s.Operations, types, began)
 	p := &Progress{Done: len(ends), Total: len(ends) + left}
-	each, known := pace(began, ends)
+	each, known := averageStepDuration(began, ends)
 	if !known {
 		return p
 	}
-	if idle := now.Sub(ends[len(ends)-1]); idle <= overdue*each+gap {
-		p.SecondsLeft = new(int(max(each*time.Duration(left)-idle, each/2, time.Second).Round(time.Second).Seconds()))
+	if idle := now.Sub(ends[len(ends)-1]); idle <= overdueFactor*each+maxOperationGap {
+		// The estimate is at least half a step, and at least a second.
+		timeLeft := max(each*time.Duration(left)-idle, each/2, time.Second)
+		p.SecondsLeft = new(int(timeLeft.Round(time.Second).Seconds()))
 	}
 	return p
 }
 
-// pace is how long a step takes. A long step that took more than all others together has waited for something, and is left out.
-func pace(began time.Time, ends []time.Time) (each time.Duration, known bool) {
+// averageStepDuration returns how long a step takes. It ignores a long step that took more than all others together, since that one has waited
+// for something.
+func averageStepDuration(began time.Time, ends []time.Time) (each time.Duration, known bool) {
 	var whole, longest time.Duration
+	previous := began
 	for _, end := range ends {
-		whole, longest, began = whole+end.Sub(began), max(longest, end.Sub(began)), end
+		took := end.Sub(previous)
+		whole += took
+		longest = max(longest, took)
+		previous = end
 	}
 	steps := len(ends)
 	if longest > longStep && longest > whole/2 {
-		whole, steps = whole-longest, steps-1
+		whole -= longest
+		steps--
 	}
 	if steps == 0 {
 		return 0, false
@@ -71,21 +82,25 @@ func pace(began time.Time, ends []time.Time) (each time.Duration, known bool) {
 	return max(whole, time.Second) / time.Duration(steps), true // times are stored in whole seconds
 }
 
-// succeeded has the sorted ends of the steps of the open Operations, and of those that ended since they began or just before.
-func succeeded(operations []v1alpha1.Operation, types map[v1alpha1.OperationType]bool, open time.Time) (began time.Time, ends []time.Time) {
+// succeededStepTimes returns when the current change began, and the sorted end times of its succeeded steps. The change includes the open
+// Operations, and those that ended since the open ones began or just before.
+func succeededStepTimes(operations []v1alpha1.Operation, types map[v1alpha1.OperationType]bool, open time.Time) (began time.Time, ends []time.Time) {
 	newestFirst := slices.SortedFunc(slices.Values(operations), func(a, b v1alpha1.Operation) int {
 		return b.CreationTimestamp.Compare(a.CreationTimestamp.Time)
 	})
-	began, wanted := open, map[v1alpha1.Target]bool{}
+	began = open
+	isOpenTarget := map[v1alpha1.Target]bool{}
 	for i := range operations {
-		wanted[operations[i].Spec.Target] = wanted[operations[i].Spec.Target] || !operations[i].Ended()
+		isOpenTarget[operations[i].Spec.Target] = isOpenTarget[operations[i].Spec.Target] || !operations[i].Ended()
 	}
 	for i := range newestFirst {
 		op := &newestFirst[i]
-		if ended := op.Status.CompletedAt; !types[op.Spec.Type] || !wanted[op.Spec.Target] || ended != nil && ended.Add(gap).Before(began) {
+		ended := op.Status.CompletedAt
+		endedBefore := ended != nil && ended.Add(maxOperationGap).Before(began)
+		if !types[op.Spec.Type] || !isOpenTarget[op.Spec.Target] || endedBefore {
 			continue
 		}
-		began = earlier(began, op.CreationTimestamp.Time)
+		began = earlierTime(began, op.CreationTimestamp.Time)
 		for _, s := range op.Status.Instances {
 			if s.State == v1alpha1.Succeeded && s.Since != nil {
 				ends = append(ends, s.Since.Time)
@@ -96,7 +111,7 @@ func succeeded(operations []v1alpha1.Operation, types map[v1alpha1.OperationType
 	return began, ends
 }
 
-func earlier(a, b time.Time) time.Time {
+func earlierTime(a, b time.Time) time.Time {
 	if b.Before(a) {
 		return b
 	}

@@ -1,5 +1,4 @@
-// Package report answers the questions of the kubectl plugin: what goes on, why does it wait, what would happen. Its types are
-// what -o json prints.
+// Package report builds the reports of the kubectl plugin: status, why and preview. Its types are what -o json prints.
 package report
 
 import (
@@ -19,25 +18,33 @@ type Outcome string
 
 // Outcomes, from good to bad.
 const (
-	// Done: nothing waits, or nothing would.
+	// Done means that nothing waits, or nothing would.
 	Done Outcome = "Done"
-	// Waits: something is under way, or waits for what may come by itself.
+	// Waits means that something is in progress, or waits for something that may happen by itself.
 	Waits Outcome = "Waits"
-	// NeedsPerson: nothing helps but a person.
+	// NeedsPerson means that a wait will not end until a person acts.
 	NeedsPerson Outcome = "NeedsPerson"
 )
 
-// ExitCode leaves 1 to errors.
-func (o Outcome) ExitCode() int { return map[Outcome]int{Waits: 2, NeedsPerson: 3}[o] }
+// ExitCode returns 0, 2 or 3. Exit code 1 is for errors.
+func (o Outcome) ExitCode() int {
+	switch o {
+	case Waits:
+		return 2
+	case NeedsPerson:
+		return 3
+	}
+	return 0
+}
 
-func worse(a, b Outcome) Outcome {
+func worseOutcome(a, b Outcome) Outcome {
 	if b.ExitCode() > a.ExitCode() {
 		return b
 	}
 	return a
 }
 
-// Reporter makes one report.
+// Reporter builds one report.
 type Reporter struct {
 	*snapshot.Cluster
 	// ACM may be nil: then the objects alone are read.
@@ -49,32 +56,36 @@ type Reporter struct {
 	// Reviews creates SelfSubjectAccessReviews. If it is nil, every command is offered.
 	Reviews client.Writer
 	rights  map[cause.Right]bool
-	// silent are the ACMs that have failed, by name. Each further call would cost another timeout.
-	silent map[string]bool
+	// failedACMs has the names of the ACMs that have failed. Each further call would cost another timeout.
+	failedACMs map[string]bool
 	// operatorDown is nil until the operator has been asked.
 	operatorDown *bool
 }
 
-// ask makes a call that a report can do without. It says whether there is an answer; else one line tells what is lacking.
-func (r *Reporter) ask(set *snapshot.Set, what string, call func() error) (answered, unknown bool) {
-	if r.ACM == nil || r.silent[set.ACMName()] {
+// tryACM runs a call to the ACM that the report can do without. unknown is true if the ACM returns inspect.ErrUnknown. Any other error is
+// noted in Lacks.
+func (r *Reporter) tryACM(set *snapshot.Set, what string, call func() error) (answered, unknown bool) {
+	if r.ACM == nil || r.failedACMs[set.ACMName()] {
 		return false, false
 	}
 	err := call()
-	if err == nil || errors.Is(err, inspect.ErrUnknown) {
-		return err == nil, err != nil
+	if err == nil {
+		return true, false
 	}
-	if r.silent == nil {
-		r.silent = map[string]bool{}
+	if errors.Is(err, inspect.ErrUnknown) {
+		return false, true
 	}
-	r.silent[set.ACMName()] = !errors.Is(err, inspect.ErrTooLarge)
-	r.Lack("%s: %v", what, err)
+	if r.failedACMs == nil {
+		r.failedACMs = map[string]bool{}
+	}
+	r.failedACMs[set.ACMName()] = !errors.Is(err, inspect.ErrTooLarge)
+	r.NoteMissing("%s: %v", what, err)
 	return false, false
 }
 
-// members are empty when the ACM does not tell.
-func (r *Reporter) members(ctx context.Context, set *snapshot.Set) (members map[string]inspect.Member, unknown bool) {
-	_, unknown = r.ask(set, "roles", func() (err error) {
+// readMembers returns the members as the ACM sees them, or none if it does not answer.
+func (r *Reporter) readMembers(ctx context.Context, set *snapshot.Set) (members map[string]inspect.Member, unknown bool) {
+	_, unknown = r.tryACM(set, "roles", func() (err error) {
 		members, err = r.ACM.Members(ctx, set.LiStatefulSet)
 		return err
 	})

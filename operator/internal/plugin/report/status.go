@@ -22,12 +22,12 @@ import (
 // MaxTrees is how many sets are shown in full. Each costs a call to the ACM.
 const MaxTrees = 10
 
-// Status tells what goes on.
+// Status describes the current state of sets.
 type Status struct {
 	Outcome Outcome `json:"outcome"`
-	// Suspended: Assent holds no guarded pod.
+	// Suspended is true if Assent is suspended, and holds no guarded pod.
 	Suspended bool `json:"suspended,omitempty"`
-	// Sets: those that need a person come first, and those at rest last.
+	// Sets are sorted: those that need a person come first, and idle ones last.
 	Sets []Set `json:"sets"`
 	// Unguarded StatefulSets have the label, and it has no effect.
 	Unguarded []Unguarded `json:"unguarded,omitempty"`
@@ -97,22 +97,23 @@ type Operation struct {
 	Since    *metav1.Time           `json:"since,omitempty"`
 }
 
-// InFull says whether the set at that place is shown with its pods: a single set always, else the first that are not at rest.
+// InFull reports whether the set at index i is shown with its pods. A single set always is; of several, the first MaxTrees that are not idle.
 func (s *Status) InFull(i int) bool {
-	return len(s.Sets) == 1 || i < MaxTrees && s.Sets[i].Outcome != Done
+	return len(s.Sets) == 1 || (i < MaxTrees && s.Sets[i].Outcome != Done)
 }
 
 // Status reports on one set, or on all when the name is empty.
 func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
-	status, sets := &Status{Outcome: Done, Sets: []Set{}}, make([]*snapshot.Set, 1)
+	status := &Status{Outcome: Done, Sets: []Set{}}
+	sets := make([]*snapshot.Set, 1)
 	var err error
 	if name != "" {
 		sets[0], err = r.Set(ctx, r.Namespace, name)
 		if errors.Is(err, snapshot.ErrNoSet) {
-			return r.unguarded(ctx, name, err)
+			return r.statusOfUnguarded(ctx, name, err)
 		}
 	} else {
-		sets, err = r.allSets(ctx, status)
+		sets, err = r.readAllSets(ctx, status)
 	}
 	if err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
 	}
 	operatorDown := len(sets) > 0 && r.noteOperatorDown(ctx, sets[0])
 	for _, s := range sets {
-		set := r.setOf(s)
+		set := r.statusOfSet(s)
 		if operatorDown {
 			set.Drainable = nil
 		}
@@ -131,24 +132,27 @@ func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
 	}
 	slices.SortStableFunc(status.Sets, func(a, b Set) int { return cmp.Compare(b.Outcome.ExitCode(), a.Outcome.ExitCode()) })
 	for i := range status.Sets {
-		status.Outcome = worse(status.Outcome, status.Sets[i].Outcome)
-		r.place(ctx, &status.Sets[i], zones, status.InFull(i))
+		status.Outcome = worseOutcome(status.Outcome, status.Sets[i].Outcome)
+		r.addZonesAndRoles(ctx, &status.Sets[i], zones, status.InFull(i))
 	}
-	status.Lacks, status.Suspended = r.Lacks, r.Suspended
+	status.Lacks = r.Lacks
+	status.Suspended = r.Suspended
 	return status, nil
 }
 
-// unguarded is the status of a StatefulSet whose label has no effect. For any other name it returns noSet.
-func (r *Reporter) unguarded(ctx context.Context, name string, noSet error) (*Status, error) {
+// statusOfUnguarded returns the status of a StatefulSet whose label has no effect. For any other name it returns the error noSet.
+func (r *Reporter) statusOfUnguarded(ctx context.Context, name string, noSet error) (*Status, error) {
 	status := &Status{Sets: []Set{}}
-	_, err := r.allSets(ctx, status)
-	if status.Unguarded = slices.DeleteFunc(status.Unguarded, func(u Unguarded) bool { return u.Name != name }); len(status.Unguarded) == 0 {
+	_, err := r.readAllSets(ctx, status)
+	status.Unguarded = slices.DeleteFunc(status.Unguarded, func(u Unguarded) bool { return u.Name != name })
+	if len(status.Unguarded) == 0 {
 		return nil, cmp.Or(err, noSet)
 	}
 	return status, err
 }
 
-func (r *Reporter) allSets(ctx context.Context, status *Status) ([]*snapshot.Set, error) {
+// readAllSets returns the sets of the namespace, and adds the StatefulSets whose label has no effect to status.
+func (r *Reporter) readAllSets(ctx context.Context, status *Status) ([]*snapshot.Set, error) {
 	sets, unguarded, err := r.Sets(ctx, r.Namespace)
 	for i := range unguarded {
 		w := &unguarded[i]
@@ -158,78 +162,85 @@ func (r *Reporter) allSets(ctx context.Context, status *Status) ([]*snapshot.Set
 	return sets, err
 }
 
-// place gives the pods their zones, and with askACM their roles.
-func (r *Reporter) place(ctx context.Context, s *Set, zones map[string]string, askACM bool) {
+// addZonesAndRoles sets the zones of the set's pods, and with askACM their roles.
+func (r *Reporter) addZonesAndRoles(ctx context.Context, s *Set, zones map[string]string, askACM bool) {
 	for i := range s.Pods {
 		s.Pods[i].Zone = zones[s.Pods[i].Node]
 	}
 	if !askACM || len(s.Pods) == 0 {
 		return
 	}
-	members, unknown := r.members(ctx, s.source)
+	members, unknown := r.readMembers(ctx, s.source)
 	if unknown {
-		// An ACM stops looking an hour after the last question. A preview makes it look again.
+		// An ACM stops collecting an hour after the last request. A preview starts the collection again.
 		_, _ = r.ACM.Preview(ctx, s.source.LiStatefulSet, v1alpha1.Disrupt, []string{s.Pods[0].Name}) //nolint:errcheck // its answer is not needed
-		r.Lack("roles: the ACM begins to look at the application only now; ask again in a few seconds")
+		r.NoteMissing("roles: the ACM begins to look at the application only now; ask again in a few seconds")
 	}
 	if zones == nil && len(members) == 0 {
-		r.Lack("zones: you may not list nodes")
+		r.NoteMissing("zones: you may not list nodes")
 	}
 	for i := range s.Pods {
 		p := &s.Pods[i]
-		p.Role, p.Zone = members[p.Name].Role, cmp.Or(p.Zone, members[p.Name].Zone)
+		p.Role = members[p.Name].Role
+		p.Zone = cmp.Or(p.Zone, members[p.Name].Zone)
 	}
 }
 
-func (r *Reporter) setOf(s *snapshot.Set) Set {
+func (r *Reporter) statusOfSet(s *snapshot.Set) Set {
 	causes := s.Causes(r.Shell, nil)
 	set := Set{
 		Namespace: s.Namespace, Name: s.Name, Kind: s.WorkloadKind(), Application: s.ApplicationName(), Policy: s.Spec.Policy,
 		Summary: s.Status.Summary, Wanted: listatefulset.Replicas(s.LiStatefulSet), Available: s.Status.AvailableReplicas, Updated: s.Status.UpdatedReplicas,
 		Paused: s.Spec.Paused, Override: s.Status.Override, Canaries: s.Status.Canaries, Progress: progressOf(s, r.Now),
 		Revisions: revisionsOf(s), Operations: operationsOf(s), Pods: podsOf(s, causes), Cause: causes.Status(), source: s,
-		Holds: snapshot.Holds(s.LiStatefulSet), Veto: workload.FactsOf(s.LiStatefulSet).Veto, Drainable: drainable.Current(s.LiStatefulSet),
+		Holds: snapshot.HeldSteps(s.LiStatefulSet), Veto: workload.FactsOf(s.LiStatefulSet).Veto, Drainable: drainable.Current(s.LiStatefulSet),
 	}
 	set.Leaving = max(0, s.Status.Replicas-set.Wanted)
-	if set.Unheld = guard.Observes(s.LiStatefulSet); s.Observed() {
+	set.Unheld = guard.Observes(s.LiStatefulSet)
+	if s.Observed() {
 		set.WouldHold = cmp.Or(s.Status.WouldHold, &v1alpha1.WouldHold{})
 	}
 	if s.Suspended {
-		set.Unheld, set.Veto, set.WaitingFor = true, nil, strings.Join(s.LeftBySuspension(), "; ")
+		set.Unheld = true
+		set.Veto = nil
+		set.WaitingFor = strings.Join(s.LeftBySuspension(), "; ")
 	}
-	if s.Behind() {
-		set.Summary, set.Cause = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: causes.Behind().Message}, nil
+	if s.StatusIsStale() {
+		set.Summary = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: causes.Behind().Message}
+		set.Cause = nil
 	}
-	if set.Outcome = outcomeOf(s, set.Pods, causes); set.Outcome != Done {
+	set.Outcome = outcomeOf(s, set.Pods, causes)
+	if set.Outcome != Done {
 		set.Why = r.Shell.Why(s.Namespace, "set/"+s.Name)
 	}
 	return set
 }
 
-// outcomeOf is the same for status and why.
+// outcomeOf returns the set's outcome, which status and why share.
 func outcomeOf(s *snapshot.Set, pods []Pod, causes *cause.Finder) Outcome {
 	if s.Suspended {
 		return outcomeOfSuspended(s)
 	}
-	if s.Behind() { // all else is about an earlier edit
+	if s.StatusIsStale() { // all else is about an earlier edit
 		return Waits
 	}
 	outcome := Done
 	for i := range pods {
-		outcome = worse(outcome, pods[i].outcome())
+		outcome = worseOutcome(outcome, pods[i].outcome())
 	}
 	for _, c := range causes.OfSet() {
-		outcome = worse(outcome, causeOf(s, "", c).Outcome)
+		outcome = worseOutcome(outcome, causeOf(s, "", c).Outcome)
 	}
 	switch {
 	case meta.IsStatusConditionTrue(s.Status.Conditions, v1alpha1.ConditionStalled):
 		return NeedsPerson
 	case !meta.IsStatusConditionTrue(s.Status.Conditions, v1alpha1.ConditionReady):
-		return worse(outcome, Waits)
+		return worseOutcome(outcome, Waits)
 	}
 	return outcome
 }
 
+// revisionsOf returns the revisions that pods run or should run, the wanted ones first.
 func revisionsOf(s *snapshot.Set) []Revision {
 	if s.Suspended || guard.Observes(s.LiStatefulSet) || guard.IsGroup(s.LiStatefulSet) {
 		return nil
@@ -250,12 +261,15 @@ func revisionsOf(s *snapshot.Set) []Revision {
 		if a.Wanted == b.Wanted {
 			return strings.Compare(a.Name, b.Name)
 		}
-		return map[bool]int{true: -1, false: 1}[a.Wanted]
+		if a.Wanted {
+			return -1
+		}
+		return 1
 	})
 	return list
 }
 
-// operationsOf puts those last that only wait in line.
+// operationsOf returns the open Operations. Those that only wait in line come last.
 func operationsOf(s *snapshot.Set) []Operation {
 	var first, last []Operation
 	for i := range s.Operations {

@@ -14,7 +14,7 @@ func outcomeOfSuspended(set *snapshot.Set) Outcome {
 	return Done
 }
 
-// explainSuspended is the whole answer about a suspended set, or about one of its pods.
+// explainSuspended fills in the whole report about a suspended set, or about one of its pods.
 func (a *Why) explainSuspended(set *snapshot.Set) {
 	a.Note = strings.Join(slices.Insert(set.LeftBySuspension(), 0, "waits for no policy"), "; ")
 	a.Outcome = outcomeOfSuspended(set)

@@ -22,16 +22,16 @@ type Members string
 // The answers, from good to bad.
 const (
 	MembersSeen Members = "Seen"
-	// MembersNotAsked: the policy looks at pods only.
+	// MembersNotAsked means that the policy looks at pods only.
 	MembersNotAsked Members = "NotAsked"
-	// MembersUnknown: the operator or the ACM has not answered, or no pod is Ready.
+	// MembersUnknown means that the operator or the ACM has not answered, or no pod is Ready.
 	MembersUnknown Members = "Unknown"
 	MembersNotSeen Members = "NotSeen"
 )
 
 var membersFromGoodToBad = []Members{MembersSeen, MembersNotAsked, MembersUnknown, MembersNotSeen}
 
-// Trial tells what the Policies in mode Observe would have prevented.
+// Trial describes what the Policies in mode Observe would have prevented.
 type Trial struct {
 	// Applications: those with the most held steps come first.
 	Applications []TrialApplication `json:"applications"`
@@ -73,7 +73,7 @@ func (s *TrialSteps) add(more v1alpha1.StepCounts) {
 	s.NotJudged += more.NotJudged
 }
 
-// Count returns how many applications have that answer.
+// Count returns how many applications have that value in Members.
 func (t *Trial) Count(members Members) int {
 	n := 0
 	for i := range t.Applications {
@@ -117,7 +117,8 @@ func trialOf(sets []*snapshot.Set, policies guard.Policies, operatorDown bool) *
 		a := &trial.Applications[i]
 		trial.Steps.add(a.Steps.StepCounts)
 		if operatorDown && a.Members == MembersSeen {
-			a.Members, a.WhyNotSeen = MembersUnknown, "Assent's operator does not answer"
+			a.Members = MembersUnknown
+			a.WhyNotSeen = "Assent's operator does not answer"
 		}
 	}
 	if operatorDown {
@@ -139,7 +140,9 @@ func (t *Trial) addPolicy(p *v1alpha1.Policy, sets []*v1alpha1.LiStatefulSet) {
 	byName := map[string]*TrialApplication{}
 	for _, set := range sets {
 		name := set.ApplicationName()
-		byName[name] = cmp.Or(byName[name], &TrialApplication{Namespace: p.Namespace, Name: name, Policy: p.Name, Members: MembersSeen})
+		if byName[name] == nil {
+			byName[name] = &TrialApplication{Namespace: p.Namespace, Name: name, Policy: p.Name, Members: MembersSeen}
+		}
 		byName[name].addSet(set, p)
 		if w := set.Status.WouldHold; w != nil && w.Deferred+w.Denied > w.Steps.Total() {
 			t.Lacks = append(t.Lacks, "the outcomes of the steps that an earlier release has recorded for "+set.Namespace+"/"+set.Name+"; status shows those")
@@ -152,13 +155,14 @@ func (t *Trial) addPolicy(p *v1alpha1.Policy, sets []*v1alpha1.LiStatefulSet) {
 
 func (a *TrialApplication) addSet(set *v1alpha1.LiStatefulSet, p *v1alpha1.Policy) {
 	a.Sets = append(a.Sets, set.Name)
-	earlier := a.Since == nil || set.CreationTimestamp.Before(a.Since)
-	if guard.Observes(set) && earlier { // a change of the mode replaces the stand-in
+	isOldest := a.Since == nil || set.CreationTimestamp.Before(a.Since)
+	if guard.Observes(set) && isOldest { // a change of the mode replaces the stand-in
 		a.Since = new(set.CreationTimestamp)
 	}
 	members, why := membersOf(set, p)
 	if slices.Index(membersFromGoodToBad, members) > slices.Index(membersFromGoodToBad, a.Members) {
-		a.Members, a.WhyNotSeen = members, why
+		a.Members = members
+		a.WhyNotSeen = why
 	}
 	w := set.Status.WouldHold
 	if w == nil {
@@ -170,7 +174,8 @@ func (a *TrialApplication) addSet(set *v1alpha1.LiStatefulSet, p *v1alpha1.Polic
 	}
 }
 
-// membersOf trusts the set's condition only while the ACM answers about the Policy. Without an answer that condition keeps its value.
+// membersOf returns whether the ACM sees the set's members, and why not. It trusts the set's condition only while the Policy is Ready, since
+// the condition keeps its value when the ACM does not answer.
 func membersOf(set *v1alpha1.LiStatefulSet, p *v1alpha1.Policy) (members Members, why string) {
 	visible := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionMembersVisible)
 	podsOnly := p.Spec.Extends == "default" && p.Spec.Collectors == nil
@@ -190,7 +195,7 @@ func membersOf(set *v1alpha1.LiStatefulSet, p *v1alpha1.Policy) (members Members
 	return MembersUnknown, visible.Message
 }
 
-// whyNotReady is empty if the Policy's current rules decide.
+// whyNotReady returns why the Policy's current rules are not in force, or "" if they are.
 func whyNotReady(p *v1alpha1.Policy) string {
 	ready := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.PolicyReady)
 	switch {

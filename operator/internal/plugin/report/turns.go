@@ -21,8 +21,8 @@ import (
 const (
 	maxTurns = 20
 	maxAsked = 100
-	// firstFacts is how long an ACM may take to collect the facts of an application that it has not looked at lately.
-	firstFacts = 10 * time.Second
+	// firstFactsTimeout is how long an ACM may take to collect the facts of an application that has had no request lately.
+	firstFactsTimeout = 10 * time.Second
 )
 
 // Notes on steps without a verdict.
@@ -34,8 +34,8 @@ const (
 	noteStayOut = "stays down until its node is back"
 )
 
-// turns finds the order of one application's steps. It asks about all that are left, takes those that are approved, and asks again.
-type turns struct {
+// turnOrder finds the order of one application's steps. It previews all remaining steps, gives the approved ones the next turn, and repeats.
+type turnOrder struct {
 	*Reporter
 	set     *snapshot.Set
 	preview *Preview
@@ -43,40 +43,43 @@ type turns struct {
 	steps   []Step
 }
 
-// judge adds the application to the preview. What it returns is valid until the next one is added.
-func (r *Reporter) judge(ctx context.Context, preview *Preview, set *snapshot.Set, steps []dryrun.Step, fromTheTop bool) *Application {
-	t := &turns{Reporter: r, set: set, preview: preview, steps: []Step{}}
+// previewApplication previews the steps, and adds the application to the preview. The returned pointer is valid until the next application is
+// added.
+func (r *Reporter) previewApplication(ctx context.Context, preview *Preview, set *snapshot.Set, steps []dryrun.Step, fromTheTop bool) *Application {
+	t := &turnOrder{Reporter: r, set: set, preview: preview, steps: []Step{}}
 	for _, kind := range []v1alpha1.OperationType{v1alpha1.Disrupt, v1alpha1.ScaleIn, v1alpha1.SwapPods, v1alpha1.Deployment, v1alpha1.ScaleOut} {
 		left := slices.DeleteFunc(slices.Clone(steps), func(s dryrun.Step) bool { return s.Type != kind })
 		topDown := kind == v1alpha1.Deployment && fromTheTop
 		if topDown {
 			slices.SortFunc(left, func(a, b dryrun.Step) int { return cmp.Compare(b.Index, a.Index) })
 		}
-		t.take(ctx, left, topDown || kind == v1alpha1.ScaleIn)
+		t.addSteps(ctx, left, topDown || kind == v1alpha1.ScaleIn)
 	}
 	a := Application{Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy, Steps: t.steps}
-	slices.SortStableFunc(a.Steps, func(a, b Step) int { return cmp.Compare(a.place(), b.place()) })
+	slices.SortStableFunc(a.Steps, func(a, b Step) int { return cmp.Compare(a.sortRank(), b.sortRank()) })
 	outcome := Done
 	for i := range a.Steps {
-		outcome = worse(outcome, a.Steps[i].outcome())
+		outcome = worseOutcome(outcome, a.Steps[i].outcome())
 	}
 	if outcome != Done {
-		a.InTheWay = obstacles(set, "")
+		a.InTheWay = obstaclesOf(set, "")
 	}
-	if len(a.Steps) > 1 && slices.ContainsFunc(a.Steps, func(s Step) bool { return s.Type == v1alpha1.Disrupt && s.Verdict == string(acmrequest.Deny) }) {
+	isDeniedEviction := func(s Step) bool { return s.Type == v1alpha1.Disrupt && s.Verdict == string(acmrequest.Deny) }
+	if len(a.Steps) > 1 && slices.ContainsFunc(a.Steps, isDeniedEviction) {
 		a.Notes = append(a.Notes, "while one pod is denied, the application's other pods on that node stay too")
 	}
 	if at := slices.IndexFunc(a.Steps, func(s Step) bool { return len(s.Needs) > 0 }); at >= 0 {
 		a.Notes = append(a.Notes, "the operator would ask the application for "+strings.Join(a.Steps[at].Needs, ", ")+
 			". Where the policy has an action for that, or the pods have an agent, nobody has to do it by hand")
 	}
-	r.describe(ctx, set, a.Steps)
-	preview.Outcome, preview.Applications = worse(preview.Outcome, outcome), append(preview.Applications, a)
+	r.addNodesAndRoles(ctx, set, a.Steps)
+	preview.Outcome = worseOutcome(preview.Outcome, outcome)
+	preview.Applications = append(preview.Applications, a)
 	return &preview.Applications[len(preview.Applications)-1]
 }
 
-// place puts the turns first, then what may not go, then what nobody was asked about.
-func (s *Step) place() int {
+// sortRank orders steps: by turn, then those that may not go, then those that were not evaluated.
+func (s *Step) sortRank() int {
 	switch {
 	case s.Turn > 0:
 		return s.Turn
@@ -96,12 +99,12 @@ func (s *Step) outcome() Outcome {
 	return Waits
 }
 
-// describe adds nodes and roles.
-func (r *Reporter) describe(ctx context.Context, set *snapshot.Set, steps []Step) {
+// addNodesAndRoles sets the node and the role of each step's pod.
+func (r *Reporter) addNodesAndRoles(ctx context.Context, set *snapshot.Set, steps []Step) {
 	if len(steps) == 0 {
 		return
 	}
-	members, _ := r.members(ctx, set)
+	members, _ := r.readMembers(ctx, set)
 	nodes := map[string]string{}
 	for _, s := range set.Application {
 		for i := range s.StatefulPods {
@@ -109,15 +112,16 @@ func (r *Reporter) describe(ctx context.Context, set *snapshot.Set, steps []Step
 		}
 	}
 	for i := range steps {
-		steps[i].Role, steps[i].Node = members[steps[i].Pod].Role, nodes[steps[i].Pod]
+		steps[i].Role = members[steps[i].Pod].Role
+		steps[i].Node = nodes[steps[i].Pod]
 	}
 }
 
-// take places steps of one type. With inLine they go one after another, as they are listed.
-func (t *turns) take(ctx context.Context, left []dryrun.Step, inLine bool) {
+// addSteps adds steps of one type, each with its turn, its verdict or a note. With inLine, they go one after another as they are listed.
+func (t *turnOrder) addSteps(ctx context.Context, left []dryrun.Step, inLine bool) {
 	note := ""
 	if !inLine {
-		left = slices.DeleteFunc(left, t.heldBack)
+		left = slices.DeleteFunc(left, t.addIfBlocked)
 	}
 	for len(left) > 0 && note == "" {
 		asked := left[:min(len(left), maxAsked)]
@@ -125,15 +129,16 @@ func (t *turns) take(ctx context.Context, left []dryrun.Step, inLine bool) {
 			asked = left[:1]
 		}
 		switch {
-		case inLine && t.heldBack(left[0]):
-			left, note = left[1:], noteAfter
+		case inLine && t.addIfBlocked(left[0]):
+			left = left[1:]
+			note = noteAfter
 		case left[0].Type == v1alpha1.ScaleOut:
 			note = noteNew
 		case t.turn == maxTurns:
 			note = noteLater
 		default:
 			var placed map[string]bool
-			placed, note = t.oneTurn(ctx, asked, inLine)
+			placed, note = t.addTurn(ctx, asked, inLine)
 			left = slices.DeleteFunc(left, func(s dryrun.Step) bool { return placed[s.Pod] })
 		}
 	}
@@ -142,23 +147,28 @@ func (t *turns) take(ctx context.Context, left []dryrun.Step, inLine bool) {
 	}
 }
 
-// heldBack places the step if the operator itself would not ask about it. A new pod that waits for a lower one is not held for long.
-func (t *turns) heldBack(s dryrun.Step) bool {
-	if s.Obstacle.Code == "" || s.Type == v1alpha1.ScaleOut && s.Obstacle.Code == acmrequest.CodePodBusy {
+// addIfBlocked adds the step as deferred if the operator would not send it to the ACM, and reports whether it did. A new pod that waits for a
+// lower index does not count, since that wait is short.
+func (t *turnOrder) addIfBlocked(s dryrun.Step) bool {
+	waitsForLowerIndex := s.Type == v1alpha1.ScaleOut && s.Obstacle.Code == acmrequest.CodePodBusy
+	if s.Obstacle.Code == "" || waitsForLowerIndex {
 		return false
 	}
 	t.steps = append(t.steps, Step{Pod: s.Pod, Type: s.Type, Verdict: string(acmrequest.Defer), Reasons: []v1alpha1.Reason{s.Obstacle}})
 	return true
 }
 
-// oneTurn asks once. A note ends the turns, and is for the steps that are not placed.
-func (t *turns) oneTurn(ctx context.Context, asked []dryrun.Step, inLine bool) (placed map[string]bool, note string) {
-	verdicts, answered := t.verdicts(ctx, asked)
+// addTurn previews the steps once, and returns the pods that it has added. A note that is not empty ends the turns, and applies to the
+// remaining steps.
+func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, inLine bool) (placed map[string]bool, note string) {
+	verdicts, answered := t.requestVerdicts(ctx, asked)
 	if !answered {
 		t.preview.Unanswered = true
 		return nil, noteNoACM
 	}
-	staysDown, placed, last := map[string]bool{}, map[string]bool{}, false
+	staysDown := map[string]bool{}
+	placed = map[string]bool{}
+	last := false
 	for _, s := range asked {
 		staysDown[s.Pod] = s.StaysDown
 	}
@@ -166,19 +176,23 @@ func (t *turns) oneTurn(ctx context.Context, asked []dryrun.Step, inLine bool) (
 		if v.Verdict == acmrequest.Approve {
 			step := Step{Turn: t.turn + 1, Pod: v.Pod, Type: asked[0].Type, Verdict: string(v.Verdict)}
 			if staysDown[v.Pod] {
-				step.Note, last = noteStayOut, true // the others were judged with this pod down, and that does not end
+				step.Note = noteStayOut
+				last = true // the others were evaluated with this pod down, and it stays down
 			}
-			t.steps, placed[v.Pod] = append(t.steps, step), true
+			t.steps = append(t.steps, step)
+			placed[v.Pod] = true
 		}
 	}
 	if len(placed) > 0 {
-		if t.turn++; !last {
+		t.turn++
+		if !last {
 			return placed, ""
 		}
 	}
 	for _, v := range verdicts {
 		if !placed[v.Pod] {
-			t.steps, placed[v.Pod] = append(t.steps, Step{Pod: v.Pod, Type: asked[0].Type, Verdict: string(v.Verdict), Reasons: v.Reasons, Needs: v.Needs}), true
+			t.steps = append(t.steps, Step{Pod: v.Pod, Type: asked[0].Type, Verdict: string(v.Verdict), Reasons: v.Reasons, Needs: v.Needs})
+			placed[v.Pod] = true
 		}
 	}
 	switch {
@@ -190,21 +204,21 @@ func (t *turns) oneTurn(ctx context.Context, asked []dryrun.Step, inLine bool) (
 	return placed, noteLater
 }
 
-// verdicts waits for an ACM that has only begun to collect facts.
-func (t *turns) verdicts(ctx context.Context, asked []dryrun.Step) (verdicts []inspect.Verdict, answered bool) {
+// requestVerdicts returns the ACM's verdicts on the steps. It retries while the ACM is still collecting its first facts.
+func (t *turnOrder) requestVerdicts(ctx context.Context, asked []dryrun.Step) (verdicts []inspect.Verdict, answered bool) {
 	var pods []string
 	for _, s := range asked {
 		pods = append(pods, s.Pod)
 	}
-	answered, unknown := t.ask(t.set, "verdicts", func() (err error) {
-		_ = wait.PollUntilContextTimeout(ctx, time.Second/2, firstFacts, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
+	answered, unknown := t.tryACM(t.set, "verdicts", func() (err error) {
+		_ = wait.PollUntilContextTimeout(ctx, time.Second/2, firstFactsTimeout, true, func(context.Context) (bool, error) { //nolint:errcheck // the last answer counts
 			verdicts, err = t.ACM.Preview(ctx, t.set.LiStatefulSet, asked[0].Type, pods, dryrun.Updates(asked)...)
 			return err != nil || !slices.ContainsFunc(verdicts, lacksFacts), nil
 		})
 		return err
 	})
 	if unknown {
-		t.Lack("verdicts: the ACM knows the application under another cluster's name; check --acm-cluster")
+		t.NoteMissing("verdicts: the ACM knows the application under another cluster's name; check --acm-cluster")
 	}
 	return verdicts, answered
 }

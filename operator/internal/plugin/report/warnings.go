@@ -1,14 +1,12 @@
 package report
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/internal/diagnose/cause"
@@ -17,36 +15,43 @@ import (
 
 const (
 	maxWarnings = 2
-	// warningLead: a warning may come shortly before the operator notes its effect.
+	// warningLead is how long before the start of a wait an event still counts. An event may precede the operator's record of its effect.
 	warningLead = 30 * time.Second
 )
 
-// warnings are Kubernetes' newest Warning events about a pod that is down, its PVCs and its workload.
-// They tell what no status does: a failed mount, a probe's output, a Pod that the controller may not create.
-func (r *Reporter) warnings(ctx context.Context, set *snapshot.Set, root cause.Cause) (lines []string) {
+// warningEvents returns the newest Warning events about a pod that is down, its PVCs and its workload. They show what no status does: a failed
+// mount, a probe's output, a Pod that the controller may not create.
+func (r *Reporter) warningEvents(ctx context.Context, set *snapshot.Set, root cause.Cause) (lines []string) {
 	if !root.OfPod() {
 		return nil
 	}
 	events := &corev1.EventList{}
 	if err := r.Client.List(ctx, events, client.InNamespace(set.Namespace), client.MatchingFields{"type": corev1.EventTypeWarning}); err != nil {
-		r.Lack("Kubernetes' warnings: %v", err)
+		r.NoteMissing("Kubernetes' warnings: %v", err)
 		return nil
 	}
 	slices.SortStableFunc(events.Items, func(a, b corev1.Event) int { return lastSeen(&b).Compare(lastSeen(&a)) })
-	told := map[string]bool{}
+	since := r.Now
+	if root.Since != nil {
+		since = root.Since.Time
+	}
+	seenReasons := map[string]bool{}
 	for i := range events.Items {
 		e := &events.Items[i]
-		old := lastSeen(e).Before(cmp.Or(root.Since, &metav1.Time{Time: r.Now}).Add(-warningLead))
-		if !old && !told[e.Reason] && len(lines) < maxWarnings && concerns(e, set, root) {
-			if told[e.Reason] = true; !strings.Contains(root.Message, e.Message) {
-				lines = append(lines, e.Reason+": "+e.Message)
-			}
+		isOld := lastSeen(e).Before(since.Add(-warningLead))
+		if isOld || seenReasons[e.Reason] || len(lines) >= maxWarnings || !isEventAbout(e, set, root) {
+			continue
+		}
+		seenReasons[e.Reason] = true
+		if !strings.Contains(root.Message, e.Message) {
+			lines = append(lines, e.Reason+": "+e.Message)
 		}
 	}
 	return lines
 }
 
-func concerns(e *corev1.Event, set *snapshot.Set, root cause.Cause) bool {
+// isEventAbout reports whether the event is about the root cause's pod, its PVCs or its workload.
+func isEventAbout(e *corev1.Event, set *snapshot.Set, root cause.Cause) bool {
 	pod, _ := root.Pod()
 	switch o := e.InvolvedObject; o.Kind {
 	case "Pod":
@@ -59,7 +64,7 @@ func concerns(e *corev1.Event, set *snapshot.Set, root cause.Cause) bool {
 	return !ours && e.InvolvedObject.Kind == set.WorkloadKind() && e.InvolvedObject.Name == root.Status().Set
 }
 
-// lastSeen covers both event APIs: the core one has lastTimestamp, and events.k8s.io has eventTime and a series.
+// lastSeen returns when the event last occurred. The core API has lastTimestamp, and events.k8s.io has eventTime and a series.
 func lastSeen(e *corev1.Event) time.Time {
 	switch {
 	case e.Series != nil:

@@ -18,31 +18,32 @@ import (
 // Access is how the ACM will reach the members. It never has a password.
 type Access struct {
 	Secrets []Secret `json:"secrets,omitempty"`
-	// PasswordInSpec: the pods have it as a text.
+	// PasswordInSpec is true if the pods' spec has the password as plain text.
 	PasswordInSpec bool   `json:"passwordInSpec,omitempty"`
 	User           string `json:"user,omitempty"`
 	Ports          []int  `json:"ports,omitempty"`
-	// ToDo is what only a person can do so that the ACM sees the members, and no hold is final.
+	// ToDo is what a person has to do so that the ACM sees the members, and no step is held permanently.
 	ToDo []ToDo `json:"toDo,omitempty"`
 }
 
-// Secret is one that will be used. Of the keys for one purpose, the first that it has counts.
+// Secret is one that the ACM will use. Of several keys for one purpose, the ACM uses the first that the Secret has.
 type Secret struct {
 	Name string   `json:"name"`
 	Keys []string `json:"keys,omitempty"`
 }
 
-// ToDo without a command is only a warning.
+// ToDo is a task for a person. Without a command it is only a warning.
 type ToDo struct {
 	Text    string `json:"text"`
 	Command string `json:"command,omitempty"`
 }
 
-// addAccess says whether and how the ACM reaches the members. The team's own Policy may be nil. The plan must be complete.
+// addAccess sets whether and how the ACM reaches the application's members. own is the team's Policy, and may be nil. The plan must be
+// complete.
 func (g *group) addAccess(app *Application, own *v1alpha1.Policy) {
 	a := &advisor{group: g, own: own, given: &v1alpha1.PolicyConnection{}, plan: &app.Plan}
-	app.Sight, a.access.ToDo = g.sight(own)
-	a.seen = app.Sight == Seen
+	app.Visibility, a.access.ToDo = g.memberVisibility(own)
+	a.seen = app.Visibility == Seen
 	if own != nil {
 		a.given = cmp.Or(own.Spec.Connection, a.given)
 	}
@@ -51,7 +52,7 @@ func (g *group) addAccess(app *Application, own *v1alpha1.Policy) {
 	}
 	if g.system != nil && app.Note == "" {
 		a.findConnection()
-		a.noteFinalHold()
+		a.notePermanentHold()
 	}
 	for _, m := range g.members {
 		a.noteOnDelete(m)
@@ -59,23 +60,23 @@ func (g *group) addAccess(app *Application, own *v1alpha1.Policy) {
 	app.Access = a.access
 }
 
-// findConnection puts first what the team's own Policy gives.
+// findConnection finds the Secrets, the user and the ports. The team's own Policy takes precedence over the pods' spec.
 func (a *advisor) findConnection() {
 	if a.own != nil {
 		named := a.own.Spec.Secrets()
 		for _, field := range slices.Sorted(maps.Keys(named)) {
-			a.access.use(connection.Value{Secret: named[field]})
+			a.access.addSecret(connection.Value{Secret: named[field]})
 		}
 	}
 	a.access.User = a.given.Username
 	for _, m := range a.members {
-		for _, c := range a.system.Find(m.spec()) {
+		for _, c := range a.system.Find(m.podSpec()) {
 			overridden := a.given.SecretRef != nil
 			if isCA(c) {
 				overridden = a.given.TLS != nil
 			}
 			if !overridden {
-				a.take(c)
+				a.useCandidate(c)
 			}
 		}
 		a.findMountedCA(m)
@@ -83,32 +84,34 @@ func (a *advisor) findConnection() {
 		a.noteStrimzi(m)
 	}
 	a.noteCaveats()
-	a.noteLooseCA()
+	a.noteCAOutsideSecret()
 }
 
 func isCA(c connection.Candidate) bool { return c.Main == "ca.crt" }
 
-// noteCaveats says what the pods' spec does not settle. One set's password serves the whole application.
+// noteCaveats adds a to-do for what the pods' spec leaves open. One set's password serves the whole application.
 func (a *advisor) noteCaveats() {
-	found, wanted := false, false
+	found := false
+	wanted := false
 	for _, m := range a.members {
-		found = found || slices.ContainsFunc(a.system.Find(m.spec()), func(c connection.Candidate) bool { return c.Main == "password" })
-		wanted = wanted || a.system.WantsPassword(m.spec())
+		found = found || slices.ContainsFunc(a.system.Find(m.podSpec()), func(c connection.Candidate) bool { return c.Main == "password" })
+		wanted = wanted || a.system.WantsPassword(m.podSpec())
 		if a.given.SecretRef == nil && a.given.TLS == nil {
-			for _, text := range a.system.CaveatsOf(m.spec()) {
+			for _, text := range a.system.CaveatsOf(m.podSpec()) {
 				a.addCaveat(m, text)
 			}
 		}
 	}
 	if wanted && !found && a.given.SecretRef == nil {
-		a.needsConnection("the pods' spec leads to no password; put it into a Secret, and name that in a Policy's spec.connection.secretRef", givesPassword)
+		a.addConnectionToDo("the pods' spec leads to no password; put it into a Secret, and name that in a Policy's spec.connection.secretRef", passwordYAML)
 	}
 }
 
-func (a *advisor) take(c connection.Candidate) {
-	a.access.use(c.Items[c.Main])
+// useCandidate adds the Secrets and the user of a credential that was found in the pods' spec.
+func (a *advisor) useCandidate(c connection.Candidate) {
+	a.access.addSecret(c.Items[c.Main])
 	for _, item := range slices.Sorted(maps.Keys(c.Items)) {
-		a.access.use(c.Items[item])
+		a.access.addSecret(c.Items[item])
 	}
 	if c.Main != "password" {
 		return
@@ -122,93 +125,97 @@ func (a *advisor) take(c connection.Candidate) {
 	a.access.User = cmp.Or(a.access.User, user.Text)
 	a.access.PasswordInSpec = a.access.PasswordInSpec || c.Items[c.Main].Secret == ""
 	if c.UserUnknown && a.given.Username == "" {
-		a.needsConnection("the pods may get their user where the ACM does not read it, as from a ConfigMap; if so, write it in a Policy's spec.connection.username", givesUser)
+		a.addConnectionToDo("the pods may get their user where the ACM does not read it, as from a ConfigMap; if so, write it in a Policy's spec.connection.username", userYAML)
 	}
 }
 
-func (a *Access) use(v connection.Value) {
+// addSecret adds the value's Secret and key, unless they are listed already or the value is in no Secret.
+func (a *Access) addSecret(v connection.Value) {
 	if v.Secret == "" {
 		return
 	}
 	at := slices.IndexFunc(a.Secrets, func(s Secret) bool { return s.Name == v.Secret })
 	if at < 0 {
-		at, a.Secrets = len(a.Secrets), append(a.Secrets, Secret{Name: v.Secret})
+		at = len(a.Secrets)
+		a.Secrets = append(a.Secrets, Secret{Name: v.Secret})
 	}
 	if s := &a.Secrets[at]; v.Key != "" && !slices.Contains(s.Keys, v.Key) {
 		s.Keys = append(s.Keys, v.Key)
 	}
 }
 
-// findMountedCA does as the ACM does for members that speak TLS, and whose CA the hints do not find.
+// findMountedCA adds the mounted CAs that the ACM tries if the members use TLS and the hints find no CA.
 func (a *advisor) findMountedCA(m *member) {
-	hasCA := a.given.TLS != nil || slices.ContainsFunc(a.system.Find(m.spec()), isCA)
-	speaksTLS := a.system.SpeaksTLS(m.spec())
-	maySpeakTLS := speaksTLS || a.system.LooseCA(m.spec()) != nil
-	if hasCA || !maySpeakTLS || a.looseCA() != nil {
+	hasCA := a.given.TLS != nil || slices.ContainsFunc(a.system.Find(m.podSpec()), isCA)
+	speaksTLS := a.system.SpeaksTLS(m.podSpec())
+	maySpeakTLS := speaksTLS || a.system.LooseCA(m.podSpec()) != nil
+	if hasCA || !maySpeakTLS || a.caOutsideSecret() != nil {
 		return
 	}
-	mounted := a.system.MountedCAs(m.spec())
+	mounted := a.system.MountedCAs(m.podSpec())
 	for _, ca := range mounted {
-		a.access.use(ca)
+		a.access.addSecret(ca)
 	}
 	if speaksTLS && len(mounted) == 0 && a.given.SecretRef == nil {
-		a.needsConnection("the members answer in TLS, and their pods mount no Secret with the CA; put it into one as ca.crt, and name that", givesCA)
+		a.addConnectionToDo("the members answer in TLS, and their pods mount no Secret with the CA; put it into one as ca.crt, and name that", caYAML)
 	}
 }
 
-// looseCA is nil unless the members encrypt, and their CA is in no Secret.
-func (g *group) looseCA() *connection.FileCA {
+// caOutsideSecret returns the members' CA if they use TLS and no Secret has that CA. Otherwise it returns nil.
+func (g *group) caOutsideSecret() *connection.FileCA {
 	if g.system == nil {
 		return nil
 	}
 	m := g.members[0]
-	ca := g.system.LooseCA(m.spec())
+	ca := g.system.LooseCA(m.podSpec())
 	if ca == nil || ca.ServerName == "" {
 		return ca
 	}
 	// The image's own certificates are for pods that bring none. An operator's pod shows whether it speaks TLS at all.
-	bringsOwn := len(g.system.MountedCAs(m.spec())) > 0
-	isPlain := m.owner != "" && !g.system.SpeaksTLS(m.spec())
+	bringsOwn := len(g.system.MountedCAs(m.podSpec())) > 0
+	isPlain := m.owner != "" && !g.system.SpeaksTLS(m.podSpec())
 	if bringsOwn || isPlain {
 		return nil
 	}
 	return ca
 }
 
-func (a *advisor) noteLooseCA() {
-	ca := a.looseCA()
+// noteCAOutsideSecret adds the to-do that puts the members' CA into a Secret, if it is in none.
+func (a *advisor) noteCAOutsideSecret() {
+	ca := a.caOutsideSecret()
 	switch {
 	case ca == nil:
 	case a.plan.Create != nil:
-		a.access.use(connection.Value{Secret: a.caSecret(), Key: "ca.crt"})
-		a.add(a.copyCA(ca))
+		a.access.addSecret(connection.Value{Secret: a.caSecretName(), Key: "ca.crt"})
+		a.addToDo(a.copyCAToDo(ca))
 	case a.given.TLS == nil && a.given.SecretRef == nil:
-		a.needsConnection("the pods' spec leads to no Secret with the CA; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef", givesCA)
+		a.addConnectionToDo("the pods' spec leads to no Secret with the CA; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef", caYAML)
 	}
 }
 
-func (g *group) caSecret() string { return g.name + "-assent-ca" }
+func (g *group) caSecretName() string { return g.name + "-assent-ca" }
 
-func (g *group) copyCA(ca *connection.FileCA) ToDo {
-	todo := ToDo{Text: fmt.Sprintf("the pods' spec leads to no Secret with the CA; put it into %s as ca.crt", g.caSecret())}
+// copyCAToDo returns the to-do that copies the CA into a Secret: from a pod if its path is known, and otherwise from the user's file.
+func (g *group) copyCAToDo(ca *connection.FileCA) ToDo {
+	todo := ToDo{Text: fmt.Sprintf("the pods' spec leads to no Secret with the CA; put it into %s as ca.crt", g.caSecretName())}
 	if !path.IsAbs(ca.Path) {
 		todo.Text += " (set CA_FILE first)"
-		todo.Command = g.kubectl("create", "secret", "generic", g.caSecret()) + ` --from-file=ca.crt="${CA_FILE:?}"`
+		todo.Command = g.kubectlCommand("create", "secret", "generic", g.caSecretName()) + ` --from-file=ca.crt="${CA_FILE:?}"`
 		return todo
 	}
 	m := g.members[0]
 	from := "statefulset/" + m.Name
-	if m.ofPods() {
+	if m.isPodGroup() {
 		from = "pod/" + m.pods[0].Name
 	}
 	todo.Command = g.shell.Kubectl("", "exec", "-n", m.Namespace, from) + " -- " + g.shell.Words("cat", ca.Path) + " | " +
-		g.kubectl("create", "secret", "generic", g.caSecret(), "--from-file=ca.crt=/dev/stdin")
+		g.kubectlCommand("create", "secret", "generic", g.caSecretName(), "--from-file=ca.crt=/dev/stdin")
 	return todo
 }
 
 // findPorts adds the member's ports, and the NetworkPolicies that close them.
 func (a *advisor) findPorts(m *member) {
-	named := cause.NamedPorts(m.spec())
+	named := cause.NamedPorts(m.podSpec())
 	keys := slices.Sorted(maps.Keys(a.system.Ports))
 	var ports []int
 	for _, key := range keys {
@@ -228,18 +235,18 @@ func (a *advisor) findPorts(m *member) {
 	case len(named) == 0: // the ACM dials the usual port
 		a.noteNetworkPolicies(m, a.system.Ports[keys[0]][0].IntValue())
 	default:
-		a.needsConnection(fmt.Sprintf("%s declares none of the usual ports; if it listens on another, write that in a Policy's spec.connection.ports.%s", m.Name, keys[0]),
+		a.addConnectionToDo(fmt.Sprintf("%s declares none of the usual ports; if it listens on another, write that in a Policy's spec.connection.ports.%s", m.Name, keys[0]),
 			"{ports: {"+keys[0]+": ${PORT:?}}}")
 	}
 }
 
-// portOf returns 0 if nothing shows that the pods listen on one of the key's ports.
+// portOf returns the port for a key of connection.ports, or 0 if nothing shows that the pods listen on one.
 func (a *advisor) portOf(m *member, key string, named map[string]int) int {
 	chosen := a.given.Ports[key]
 	annotated := intstr.FromString(m.Spec.Template.Annotations["assent.dev/"+key+"-port"])
 	port := cmp.Or(chosen.IntValue(), named[chosen.StrVal], annotated.IntValue(), a.system.Port(key, named))
 	usual := a.system.Ports[key][0].IntValue()
-	if port == 0 && slices.Contains(connection.ProbedPorts(m.spec()), usual) {
+	if port == 0 && slices.Contains(connection.ProbedPorts(m.podSpec()), usual) {
 		return usual
 	}
 	return port

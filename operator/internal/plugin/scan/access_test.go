@@ -52,7 +52,7 @@ func TestAccessByShippedHints(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			db := set("db", c.container)
 			db.Spec.Template.Spec.Volumes = *parsed[[]corev1.Volume]("[{name: v, secret: {secretName: s}}]")
-			a, keys := scanned(t, Wish{}, db)[0], ""
+			a, keys := scanned(t, Request{}, db)[0], ""
 			require.NotEmpty(t, a.System)
 			for _, s := range a.Secrets {
 				if s.Name == "s" {
@@ -74,8 +74,8 @@ func TestAccessByShippedHints(t *testing.T) {
 func TestAccessOverrides(t *testing.T) {
 	db := set("db", "image: postgres, ports: [{name: other, containerPort: 7000}]", "labels: {assent.dev/policy: own}")
 	db.Spec.Template.Annotations = map[string]string{"assent.dev/postgresql-port": "6000"}
-	require.Equal(t, []int{6000}, scanned(t, Wish{}, db)[0].Ports)
+	require.Equal(t, []int{6000}, scanned(t, Request{}, db)[0].Ports)
 	own := parsed[v1alpha1.Policy](`{metadata: {name: own},
 		spec: {extends: postgresql, connection: {username: reader, secretRef: {name: s}, ports: {postgresql: other}}}}`)
-	require.Equal(t, Access{Secrets: []Secret{{Name: "s"}}, User: "reader", Ports: []int{7000}}, scanned(t, Wish{}, db, own)[0].Access)
+	require.Equal(t, Access{Secrets: []Secret{{Name: "s"}}, User: "reader", Ports: []int{7000}}, scanned(t, Request{}, db, own)[0].Access)
 }

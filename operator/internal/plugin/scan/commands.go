@@ -10,16 +10,16 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// These are values of a Policy's spec.connection. What only the user knows is a variable of the shell, so a blind paste changes nothing.
+// These are values for a Policy's spec.connection. What only the user knows is a shell variable, so a blind paste changes nothing.
 const (
-	givesPassword   = `{secretRef: {name: ${SECRET:?}, keys: {password: ${KEY:?}}}}`
-	givesToken      = `{secretRef: {name: ${SECRET:?}, keys: {token: ${KEY:?}}}}`
-	givesUser       = `{username: ${LOGIN:?}}`
-	givesCA         = `{tls: {caSecretRef: {name: ${SECRET:?}}}}`
-	givesClientCert = `{tls: {clientSecretRef: {name: ${SECRET:?}}}}`
+	passwordYAML   = `{secretRef: {name: ${SECRET:?}, keys: {password: ${KEY:?}}}}`
+	tokenYAML      = `{secretRef: {name: ${SECRET:?}, keys: {token: ${KEY:?}}}}`
+	userYAML       = `{username: ${LOGIN:?}}`
+	caYAML         = `{tls: {caSecretRef: {name: ${SECRET:?}}}}`
+	clientCertYAML = `{tls: {clientSecretRef: {name: ${SECRET:?}}}}`
 )
 
-var variable = regexp.MustCompile(`\$\{([A-Z_]+):\?\}`)
+var shellVariable = regexp.MustCompile(`\$\{([A-Z_]+):\?\}`)
 
 // advisor writes the to-dos of one application.
 type advisor struct {
@@ -33,23 +33,24 @@ type advisor struct {
 	access Access
 }
 
-func (a *advisor) add(todo ToDo) {
+func (a *advisor) addToDo(todo ToDo) {
 	if !slices.Contains(a.access.ToDo, todo) {
 		a.access.ToDo = append(a.access.ToDo, todo)
 	}
 }
 
-// addForSight adds a to-do that is only for the ACM to see the members.
-func (a *advisor) addForSight(todo ToDo) {
+// addUnlessSeen adds a to-do that only helps the ACM to see the members, unless it sees them already.
+func (a *advisor) addUnlessSeen(todo ToDo) {
 	if !a.seen {
-		a.add(todo)
+		a.addToDo(todo)
 	}
 }
 
-// needsConnection adds a to-do whose command writes YAML into the Policy's spec.connection. The YAML must have nothing of a user's.
-func (a *advisor) needsConnection(text, yaml string) {
+// addConnectionToDo adds a to-do whose command writes YAML into the Policy's spec.connection. The YAML is not escaped, so it must not contain
+// text from users.
+func (a *advisor) addConnectionToDo(text, yaml string) {
 	var names []string
-	for _, found := range variable.FindAllStringSubmatch(yaml, -1) {
+	for _, found := range shellVariable.FindAllStringSubmatch(yaml, -1) {
 		if !slices.Contains(names, found[1]) {
 			names = append(names, found[1])
 		}
@@ -58,13 +59,14 @@ func (a *advisor) needsConnection(text, yaml string) {
 		text += " (set " + strings.Join(names, " and ") + " first)"
 	}
 	patch := func(policy string) string {
-		return a.kubectl("patch", "policies.assent.dev", policy, "--type=merge") + ` -p "spec: {connection: ` + yaml + `}"`
+		return a.kubectlCommand("patch", "policies.assent.dev", policy, "--type=merge") + ` -p "spec: {connection: ` + yaml + `}"`
 	}
-	a.addForSight(ToDo{Text: text, Command: a.writePolicy("-login", "connection", `"`+yaml+`"`, patch)})
+	a.addUnlessSeen(ToDo{Text: text, Command: a.writePolicyCommand("-login", "connection", `"`+yaml+`"`, patch)})
 }
 
-// writePolicy returns the command that patches the application's Policy, or creates and names one. The value is a word of the shell.
-func (a *advisor) writePolicy(suffix, field, value string, patch func(policy string) string) string {
+// writePolicyCommand returns the command that patches the application's Policy, or creates one and assigns it. value must be quoted for the
+// shell.
+func (a *advisor) writePolicyCommand(suffix, field, value string, patch func(policy string) string) string {
 	switch {
 	case a.own != nil:
 		return patch(a.own.Name)
@@ -72,7 +74,7 @@ func (a *advisor) writePolicy(suffix, field, value string, patch func(policy str
 		return patch(a.plan.Create.Name)
 	}
 	extends := cmp.Or(a.systems.Named(a.plan.Policy), a.system).Policy // a team may have chosen another bundle
-	name := a.name                                                     // as why calls it
+	name := a.name                                                     // the why command suggests the same name
 	if name == extends {
 		name += suffix
 	}
@@ -81,32 +83,32 @@ func (a *advisor) writePolicy(suffix, field, value string, patch func(policy str
 		write = patch(name)
 	}
 	if m := a.members[0]; m.kind == kindOwn {
-		return write + " && " + a.kubectl("patch", "listatefulsets", m.managed, "--type=merge", "-p", fmt.Sprintf(`{"spec":{"policy":%q}}`, name))
+		return write + " && " + a.kubectlCommand("patch", "listatefulsets", m.managed, "--type=merge", "-p", fmt.Sprintf(`{"spec":{"policy":%q}}`, name))
 	}
-	if a.ofPods() { // no label could name the Policy
+	if a.isPodGroup() { // no label could name the Policy
 		return write
 	}
-	return write + " && " + a.byHand(name)
+	return write + " && " + a.guardCommand(name)
 }
 
-// addCaveat gives a bundle's caveat its command. A manifest has only the text, so its words choose the command.
+// addCaveat adds a bundle's caveat as a to-do. The manifest has only a text, so the command is chosen by words in it.
 func (a *advisor) addCaveat(m *member, text string) {
 	says := func(words string) bool { return strings.Contains(text, words) }
 	switch {
 	case says("the Cluster's CA"):
-		a.needsConnection(text, givesCAOf(m.Spec.Template.Labels["cnpg.io/cluster"], "-ca"))
+		a.addConnectionToDo(text, clusterCAYAML(m.Spec.Template.Labels["cnpg.io/cluster"], "-ca"))
 	case says("clientSecretRef"):
-		a.needsConnection(text, givesClientCert)
+		a.addConnectionToDo(text, clientCertYAML)
 	case says("caSecretRef"), says("SCRAM or TLS"):
-		a.needsConnection(text, givesCA)
+		a.addConnectionToDo(text, caYAML)
 	case says("a token"):
-		a.needsConnection(text, givesToken)
+		a.addConnectionToDo(text, tokenYAML)
 	case says("the management API has TLS"):
-		a.needsConnection(text, `{ports: {rabbitmq: 15671}, tls: {caSecretRef: {name: ${SECRET:?}}}}`)
+		a.addConnectionToDo(text, `{ports: {rabbitmq: 15671}, tls: {caSecretRef: {name: ${SECRET:?}}}}`)
 	case says("rabbitmq_prometheus"):
-		a.add(ToDo{Text: text, Command: a.inEachPod(m, "rabbitmq-plugins", "enable", "rabbitmq_prometheus")})
+		a.addToDo(ToDo{Text: text, Command: a.inEachPod(m, "rabbitmq-plugins", "enable", "rabbitmq_prometheus")})
 	default:
-		a.add(ToDo{Text: text})
+		a.addToDo(ToDo{Text: text})
 	}
 }
 
@@ -117,9 +119,9 @@ func (a *advisor) inEachPod(m *member, command ...string) string {
 		pods = append(pods, p.Name)
 	}
 	if len(pods) == 0 { // as in a file
-		for i := range m.replicas() {
+		for i := range m.replicaCount() {
 			pods = append(pods, fmt.Sprintf("%s-%d", m.Name, i))
 		}
 	}
-	return "for pod in " + a.shell.Words(pods...) + "; do " + a.kubectl("exec") + ` "$pod" -- ` + a.shell.Words(command...) + "; done"
+	return "for pod in " + a.shell.Words(pods...) + "; do " + a.kubectlCommand("exec") + ` "$pod" -- ` + a.shell.Words(command...) + "; done"
 }

@@ -93,7 +93,7 @@ func TestMembers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, a := range scanned(t, Wish{}, c.all...) {
+			for _, a := range scanned(t, Request{}, c.all...) {
 				var pods []string
 				for _, p := range a.Pods {
 					pods = append(pods, p.Name)
@@ -121,14 +121,14 @@ func TestTargetsOfPods(t *testing.T) {
 		"only what changes tells them": {objects{podOf("Db a", "a-1", "app: a, role: main, member: a-1, pod-template-hash: x"), diskless(podOf("", "z", "app: a"))}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := scanned(t, Wish{}, c.all...)[0]
+			a := scanned(t, Request{}, c.all...)[0]
 			if c.want == "" {
 				require.Contains(t, a.Plan.Problem, "no lasting label")
 				require.Empty(t, a.Command)
 				return
 			}
 			require.Equal(t, c.want, metav1.FormatLabelSelector(a.Plan.Create.Spec.Targets))
-			after := scanned(t, Wish{}, append(c.all, a.Plan.Create)...)[0]
+			after := scanned(t, Request{}, append(c.all, a.Plan.Create)...)[0]
 			require.Equal(t, "by policy "+a.Name+"-guard, which holds only drains", after.Guard)
 			require.Equal(t, a.Plan.Group, after.Plan.Group)
 		})
@@ -137,16 +137,16 @@ func TestTargetsOfPods(t *testing.T) {
 
 func TestPlanForPods(t *testing.T) {
 	t.Run("size only without an owner", func(t *testing.T) {
-		require.Zero(t, scanned(t, Wish{}, instances("Cluster pg", 3)...)[0].Plan.Create.Spec.Size)
-		require.EqualValues(t, 3, scanned(t, Wish{}, instances("", 3)...)[0].Plan.Create.Spec.Size)
+		require.Zero(t, scanned(t, Request{}, instances("Cluster pg", 3)...)[0].Plan.Create.Spec.Size)
+		require.EqualValues(t, 3, scanned(t, Request{}, instances("", 3)...)[0].Plan.Create.Spec.Size)
 	})
 	t.Run("a named policy is extended", func(t *testing.T) {
-		plan := scanned(t, Wish{Sets: []string{"pg"}, Policy: "ours", Application: "orders"}, instances("Cluster pg", 3)...)[0].Plan
+		plan := scanned(t, Request{Sets: []string{"pg"}, Policy: "ours", Application: "orders"}, instances("Cluster pg", 3)...)[0].Plan
 		require.Equal(t, []any{false, "ours", "orders"}, []any{plan.Label, plan.Create.Spec.Extends, plan.Create.Spec.Application})
 	})
 	t.Run("a Policy that selects a role", func(t *testing.T) {
 		half := parsed[v1alpha1.Policy]("{metadata: {name: half}, spec: {targets: {matchLabels: {role: replica}}}}")
-		a := scanned(t, Wish{}, append(instances("Cluster pg", 3), half)...)[0]
+		a := scanned(t, Request{}, append(instances("Cluster pg", 3), half)...)[0]
 		require.Equal(t, "only partly: pg-1 without a policy", a.Guard)
 		require.Equal(t, "kubectl edit policies.assent.dev half -n shop", a.Command)
 	})
@@ -168,7 +168,7 @@ func TestPlanForAnOperatorsSet(t *testing.T) {
 		"Helm":                  {onDelete(set("db", "image: x", "labels: {app: db, app.kubernetes.io/managed-by: Helm}")), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := scanned(t, Wish{}, c.set)[0]
+			a := scanned(t, Request{}, c.set)[0]
 			require.Equal(t, c.want == "", a.Plan.Label)
 			if c.want != "" {
 				require.Equal(t, c.want, metav1.FormatLabelSelector(a.Plan.Create.Spec.Targets))
@@ -180,7 +180,7 @@ func TestPlanForAnOperatorsSet(t *testing.T) {
 
 func TestProtection(t *testing.T) {
 	t.Run("PDBs by role", func(t *testing.T) {
-		a := scanned(t, Wish{}, instances("Cluster pg", 3)...)[0]
+		a := scanned(t, Request{}, instances("Cluster pg", 3)...)[0]
 		require.Equal(t, []string{"pg", "pg-primary"}, a.PDBs)
 		require.Equal(t, []string{"PodDisruptionBudget pg-primary keeps pg-1: a drain waits until that role has moved"}, a.Risks)
 	})
@@ -195,10 +195,10 @@ func TestProtection(t *testing.T) {
 		all = append(all, standIn(name, guards)...)
 	}
 	t.Run("sum", func(t *testing.T) {
-		require.Equal(t, &Sum{5, 7, map[Protection]int{ByAssent: 1, ByPDB: 3, ByNothing: 3}, 1}, sumOf(scannedIn(t, Input{}, Wish{}, all...)))
+		require.Equal(t, &Sum{5, 7, map[Protection]int{ByAssent: 1, ByPDB: 3, ByNothing: 3}, 1}, sumOf(scannedIn(t, Input{}, Request{}, all...)))
 	})
 	t.Run("PDBs cannot be listed", func(t *testing.T) {
-		a := scannedIn(t, Input{NoBudgets: true}, Wish{}, podOf("", "bare", ""))[0]
+		a := scannedIn(t, Input{PDBsUnknown: true}, Request{}, podOf("", "bare", ""))[0]
 		require.Nil(t, a.PDBs)
 		require.Equal(t, Unknown, a.Pods[0].Protection)
 	})
@@ -224,11 +224,11 @@ func TestSystemUnderAnotherName(t *testing.T) {
 		{"keydb", 6379, "{name: REDIS_PASSWORD}", pvc, ""},
 	} {
 		container := fmt.Sprintf("name: main, image: %s, ports: [{containerPort: %d}], env: [%s], %s", c.image, c.port, c.variables, c.mount)
-		require.Equal(t, c.want, scanned(t, Wish{}, set("db", container))[0].System, container)
+		require.Equal(t, c.want, scanned(t, Request{}, set("db", container))[0].System, container)
 	}
 	t.Run("an arbiter joins, and mongos does not", func(t *testing.T) {
 		const server = "image: shop-db, ports: [{containerPort: 27017}], env: [{name: MONGODB_REPLICA_SET_MODE}], "
-		got := scanned(t, Wish{}, set("db", server+pvc, release), set("db-arbiter", server, release), set("router", server+"command: [mongos]", release))
+		got := scanned(t, Request{}, set("db", server+pvc, release), set("db-arbiter", server, release), set("router", server+"command: [mongos]", release))
 		require.Equal(t, []string{"db", "db-arbiter"}, got[0].Names())
 		require.Empty(t, got[1].System)
 	})

@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// mayAskMembers is false if the application's policy looks only at pods. The own Policy may be nil.
+// mayAskMembers reports whether the application's policy may query the members, instead of looking only at pods. own may be nil.
 func (g *group) mayAskMembers(own *v1alpha1.Policy) bool {
 	if g.system != nil {
 		return true
@@ -30,8 +30,8 @@ func (g *group) mayAskMembers(own *v1alpha1.Policy) bool {
 // few accounts may read the mesh's settings.
 func (a *advisor) noteMesh() {
 	for _, m := range a.members {
-		if mesh := m.mesh(); mesh != "" {
-			a.addForSight(ToDo{
+		if mesh := m.serviceMesh(); mesh != "" {
+			a.addUnlessSeen(ToDo{
 				Text:    "the pods have " + string(mesh) + "'s sidecar; if its mTLS is strict, admit the ACM as docs/service-meshes.md says. Once they are guarded, why prints the command",
 				Command: a.shell.Why(m.Namespace, "set/"+m.setName()),
 			})
@@ -40,8 +40,9 @@ func (a *advisor) noteMesh() {
 	}
 }
 
-// mesh reads the pods, since an injector changes no template. Without pods, as in a file, the template may ask for the injection.
-func (m *member) mesh() connection.Mesh {
+// serviceMesh returns the mesh of the member's pods. An injector changes no template, so the template is read only if there are no pods, as in
+// a file.
+func (m *member) serviceMesh() connection.Mesh {
 	for _, p := range m.pods {
 		if mesh := connection.MeshOf(&p.Spec); mesh != "" {
 			return mesh

@@ -15,10 +15,10 @@ import (
 
 // noteNetworkPolicies adds a to-do if NetworkPolicies isolate the member's pods, and none surely admits the ACM to the port.
 func (a *advisor) noteNetworkPolicies(m *member, port int) {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace}, Spec: *m.spec()}
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace}, Spec: *m.podSpec()}
 	acmNamespace := cmp.Or(a.shell.SystemNamespace, "assent-system")
-	for _, s := range m.shares() {
-		isolating := a.isolating(s.labels)
+	for _, s := range m.podBatches() {
+		isolating := a.isolatingPolicies(s.labels)
 		verb := "closes"
 		admitted := len(isolating) == 0
 		for _, n := range isolating {
@@ -35,7 +35,7 @@ func (a *advisor) noteNetworkPolicies(m *member, port int) {
 		}
 		shell := a.shell
 		shell.SystemNamespace = acmNamespace
-		a.addForSight(ToDo{
+		a.addUnlessSeen(ToDo{
 			Text:    fmt.Sprintf("NetworkPolicy %s %s port %d; open it to the ACM", isolating[0].Name, verb, port),
 			Command: shell.AdmitACM(m.Namespace, m.Name, a.isolatedPodsOf(m, isolating[0]), []int{port}),
 		})
@@ -43,23 +43,24 @@ func (a *advisor) noteNetworkPolicies(m *member, port int) {
 	}
 }
 
-// isolating returns the NetworkPolicies that limit a pod's ingress. In a file, policyTypes may be absent.
-func (n *Namespace) isolating(podLabels map[string]string) (all []*networkingv1.NetworkPolicy) {
-	for i := range n.Networks {
-		spec := &n.Networks[i].Spec
+// isolatingPolicies returns the NetworkPolicies that limit a pod's ingress. In a file, policyTypes may be absent.
+func (n *Namespace) isolatingPolicies(podLabels map[string]string) (all []*networkingv1.NetworkPolicy) {
+	for i := range n.NetworkPolicies {
+		spec := &n.NetworkPolicies[i].Spec
 		limitsIngress := len(spec.PolicyTypes) == 0 || slices.Contains(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
-		if limitsIngress && selects(&spec.PodSelector, podLabels) {
-			all = append(all, &n.Networks[i])
+		if limitsIngress && selectorMatches(&spec.PodSelector, podLabels) {
+			all = append(all, &n.NetworkPolicies[i])
 		}
 	}
 	return all
 }
 
-// isolatedPodsOf selects the member's pods among those of a NetworkPolicy. Any other pod would admit only the ACM afterwards.
+// isolatedPodsOf returns a selector for the member's pods that the NetworkPolicy isolates. A new NetworkPolicy must select no other pod, which
+// would then admit only the ACM.
 func (g *group) isolatedPodsOf(m *member, by *networkingv1.NetworkPolicy) metav1.LabelSelector {
 	own := m.Spec.Selector
-	if m.ofPods() {
-		own = g.targets()
+	if m.isPodGroup() {
+		own = g.findTargets()
 	}
 	own = cmp.Or(own, &metav1.LabelSelector{})
 	both := metav1.LabelSelector{MatchLabels: map[string]string{}, MatchExpressions: slices.Concat(own.MatchExpressions, by.Spec.PodSelector.MatchExpressions)}

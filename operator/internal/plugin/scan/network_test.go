@@ -14,7 +14,7 @@ import (
 
 func TestMesh(t *testing.T) {
 	const etcd = "{name: etcd, image: etcd}"
-	todo := func(all ...client.Object) string { return fmt.Sprint(scanned(t, Wish{}, all...)[0].ToDo) }
+	todo := func(all ...client.Object) string { return fmt.Sprint(scanned(t, Request{}, all...)[0].ToDo) }
 	podWith := func(spec string) *corev1.Pod {
 		return parsed[corev1.Pod]("{metadata: {name: db-0, ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: db}]}, spec: {%s}}", spec)
 	}

@@ -55,7 +55,7 @@ func TestPodsOfOperatorsAndCharts(t *testing.T) {
 		"harbor-valkey":       {"redis_replication", "", []int{6379}, nil},
 	} {
 		t.Run(layout, func(t *testing.T) {
-			a := scanned(t, Wish{}, setOf(t, layout, operated))[0]
+			a := scanned(t, Request{}, setOf(t, layout, operated))[0]
 			require.Equal(t, c.system, a.System)
 			require.Equal(t, c.secrets, secretsOf(a))
 			require.Equal(t, c.ports, a.Ports)
@@ -66,21 +66,21 @@ func TestPodsOfOperatorsAndCharts(t *testing.T) {
 		})
 	}
 	t.Run("PostgreSQL without ports", func(t *testing.T) {
-		a := scanned(t, Wish{}, setOf(t, "harbor-database"))[0]
+		a := scanned(t, Request{}, setOf(t, "harbor-database"))[0]
 		require.Equal(t, "postgresql", a.System)
 		require.Equal(t, "db-database", a.Secrets[0].Name)
 	})
 	t.Run("TLS without a mounted CA", func(t *testing.T) {
 		vault := setOf(t, "vault")
 		vault.Spec.Template.Spec.Volumes = nil
-		todo := scanned(t, Wish{}, vault)[0].ToDo
+		todo := scanned(t, Request{}, vault)[0].ToDo
 		require.Len(t, todo, 1)
 		require.Contains(t, todo[0].Text, "the members answer in TLS")
 		require.Regexp(t, `kind: Policy.*caSecretRef.* && kubectl assent guard db --policy=db`, todo[0].Command)
 	})
 	t.Run("only Dragonfly's operator fails over", func(t *testing.T) {
-		require.NotContains(t, fmt.Sprint(scanned(t, Wish{}, setOf(t, "dragonfly", operated))[0].Risks), "no failover")
-		require.Contains(t, fmt.Sprint(scanned(t, Wish{}, setOf(t, "dragonfly"))[0].Risks), "no failover")
+		require.NotContains(t, fmt.Sprint(scanned(t, Request{}, setOf(t, "dragonfly", operated))[0].Risks), "no failover")
+		require.Contains(t, fmt.Sprint(scanned(t, Request{}, setOf(t, "dragonfly"))[0].Risks), "no failover")
 	})
 }
 
@@ -94,7 +94,7 @@ func TestStrimzisDedicatedControllersAreLeftOut(t *testing.T) {
 			all = append(all, p)
 		}
 	}
-	got := scanned(t, Wish{}, all...)
+	got := scanned(t, Request{}, all...)
 	require.Len(t, got, 2)
 	brokers, controllers := got[0], got[1]
 	require.Contains(t, metav1.FormatLabelSelector(brokers.Plan.Create.Spec.Targets), "strimzi.io/pool-name=brokers")
@@ -108,13 +108,13 @@ func TestOnDeleteIsTold(t *testing.T) {
 		s.Spec.UpdateStrategy.Type = appsv1.OnDeleteStatefulSetStrategyType
 		return s
 	}
-	todo := scanned(t, Wish{}, onDelete())[0].ToDo
+	todo := scanned(t, Request{}, onDelete())[0].ToDo
 	require.Len(t, todo, 1)
 	require.Contains(t, todo[0].Text, "no policy is asked")
 	require.Equal(t, `kubectl patch statefulset db --type=merge -p '{"spec":{"updateStrategy":{"type":"RollingUpdate","rollingUpdate":{"partition":0}}}}' -n shop`, todo[0].Command)
-	require.Empty(t, scanned(t, Wish{}, onDelete(owned, "labels: {cluster: orders}"))[0].ToDo, "its operator rolls it")
+	require.Empty(t, scanned(t, Request{}, onDelete(owned, "labels: {cluster: orders}"))[0].ToDo, "its operator rolls it")
 	holdsDeletes := parsed[v1alpha1.Policy]("{metadata: {name: own}, spec: {extends: vault, targets: {matchLabels: {app: db}}}}")
-	require.Empty(t, scanned(t, Wish{}, onDelete("labels: {app: db}"), holdsDeletes)[0].ToDo)
+	require.Empty(t, scanned(t, Request{}, onDelete("labels: {app: db}"), holdsDeletes)[0].ToDo)
 }
 
 func TestSentinelsOfAnotherOwner(t *testing.T) {
@@ -139,7 +139,7 @@ func TestSentinelsOfAnotherOwner(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, a := range scanned(t, Wish{}, c.all...) {
+			for _, a := range scanned(t, Request{}, c.all...) {
 				got = append(got, strings.Join(a.Names(), "+"))
 				if len(a.Sets) > 1 {
 					require.Equal(t, "redis", a.System)

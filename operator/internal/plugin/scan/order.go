@@ -9,15 +9,15 @@ import (
 type severity int
 
 const (
-	// pauses: the application is away for a moment, whatever guards it. Zero means that a drain does no harm.
+	// pauses means that the application is down for a moment, whatever guards it. Zero means that a drain does no harm.
 	pauses severity = iota + 1
-	// unguarded: nothing asks the members before one goes.
+	// unguarded means that nothing checks the members before one goes.
 	unguarded
-	// weakens: a copy or a spare member is lost, or missing already.
+	// weakens means that a copy or a spare member is lost, or missing already.
 	weakens
-	// blocks: a drain waits for a person.
+	// blocks means that a drain waits for a person.
 	blocks
-	// takesDown: a drain may take all members, or their majority.
+	// takesDown means that a drain may take all members, or their majority.
 	takesDown
 )
 
@@ -37,7 +37,7 @@ func (a *Application) setRisks(all []risk) {
 	}
 }
 
-// Replicas is the sum of all its sets.
+// Replicas returns the sum of the replicas of all its sets.
 func (a *Application) Replicas() (n int) {
 	for _, s := range a.Sets {
 		n += s.Replicas

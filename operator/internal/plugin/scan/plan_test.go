@@ -28,7 +28,7 @@ func TestAPlanKeepsWhatTheTeamHasChosen(t *testing.T) {
 		},
 	} {
 		labels := func(more string) string { return "labels: {release: shop, " + more + "}" }
-		a := scanned(t, Wish{}, set("r-master", "image: redis", labels(c.first)), set("r-read", "image: redis", labels(c.second)))[0]
+		a := scanned(t, Request{}, set("r-master", "image: redis", labels(c.first)), set("r-read", "image: redis", labels(c.second)))[0]
 		require.Equal(t, []string{c.guard, c.policy, c.application, c.command}, []string{a.Guard, a.Plan.Policy, a.Plan.Application, a.Command})
 		require.Equal(t, c.command == "", a.Plan.Done)
 	}
@@ -37,20 +37,20 @@ func TestAPlanKeepsWhatTheTeamHasChosen(t *testing.T) {
 func TestALabelWithoutEffectIsNoGuard(t *testing.T) {
 	db := set("db", "image: etcd", "labels: {assent.dev/policy: own}")
 	standIn := parsed[v1alpha1.LiStatefulSet]("{metadata: {name: db}, spec: {guards: {kind: StatefulSet}}}")
-	require.True(t, scannedIn(t, Input{}, Wish{}, db, standIn)[0].Guarded)
-	a := scannedIn(t, Input{}, Wish{}, db)[0]
+	require.True(t, scannedIn(t, Input{}, Request{}, db, standIn)[0].Guarded)
+	a := scannedIn(t, Input{}, Request{}, db)[0]
 	require.False(t, a.Guarded)
 	require.Equal(t, "kubectl assent why set/db -n shop", a.Command)
-	a = scannedIn(t, Input{}, Wish{}, db, standIn, parsed[v1alpha1.Policy]("{metadata: {name: own}, spec: {mode: Observe}}"))[0]
+	a = scannedIn(t, Input{}, Request{}, db, standIn, parsed[v1alpha1.Policy]("{metadata: {name: own}, spec: {mode: Observe}}"))[0]
 	require.Equal(t, "no: Policy own has mode Observe", a.Guard)
 }
 
 func TestAWishChoosesSets(t *testing.T) {
 	all := objects{set("log", "image: etcd"), set("r-master", "image: redis", release), set("r-read", "image: redis", release)}
-	got := scanned(t, Wish{Sets: []string{"r-read"}}, all...)
+	got := scanned(t, Request{Sets: []string{"r-read"}}, all...)
 	require.Len(t, got, 1)
 	require.Equal(t, []string{"r-master", "r-read"}, got[0].Names())
-	got = scanned(t, Wish{Sets: []string{"r-read"}, Policy: "ours"}, all...)
+	got = scanned(t, Request{Sets: []string{"r-read"}, Policy: "ours"}, all...)
 	require.Len(t, got, 1)
 	require.Equal(t, []string{"r-read"}, got[0].Names())
 	require.Equal(t, Plan{Policy: "ours", Label: true}, got[0].Plan)
@@ -64,7 +64,7 @@ func TestTargetsSelectTheOwnedSetsAndNoOther(t *testing.T) {
 		{"cluster: orders", "cluster: orders", "cluster: orders", "<none>"},
 		{"", "", "", "<none>"},
 	} {
-		a := scanned(t, Wish{}, set("db-a", "image: etcd", owned, "labels: {"+c.first+"}"), set("db-b", "image: etcd", owned, "labels: {"+c.second+"}"),
+		a := scanned(t, Request{}, set("db-a", "image: etcd", owned, "labels: {"+c.first+"}"), set("db-b", "image: etcd", owned, "labels: {"+c.second+"}"),
 			set("proxy", "image: haproxy", owned, "labels: {"+c.stranger+"}"))[0]
 		if c.want == "<none>" {
 			require.Contains(t, a.Plan.Problem, "Cluster orders owns it")
@@ -84,7 +84,7 @@ func printed(t *testing.T, a Application) string {
 
 func TestAnOwnedApplicationGetsAPolicyThatGuardsIt(t *testing.T) {
 	all := objects{set("db-a", "image: etcd", owned, "labels: {cluster: orders}"), set("db-b", "image: etcd", owned, "labels: {cluster: orders}")}
-	a := scanned(t, Wish{}, all...)[0]
+	a := scanned(t, Request{}, all...)[0]
 	require.Equal(t, `
 apiVersion: assent.dev/v1alpha1
 kind: Policy
@@ -101,9 +101,9 @@ spec:
       cluster: orders
 `, printed(t, a))
 	all = append(all, a.Plan.Create)
-	require.Equal(t, "by policy db-guard, which holds only drains", scanned(t, Wish{}, all...)[0].Guard)
+	require.Equal(t, "by policy db-guard, which holds only drains", scanned(t, Request{}, all...)[0].Guard)
 	a.Plan.Create.Spec.Application = ""
-	require.Equal(t, "kubectl edit policies.assent.dev db-guard -n shop", scanned(t, Wish{}, all...)[0].Command)
+	require.Equal(t, "kubectl edit policies.assent.dev db-guard -n shop", scanned(t, Request{}, all...)[0].Command)
 }
 
 func TestCertificatesOfTheImageNeedAConnection(t *testing.T) {
@@ -129,6 +129,6 @@ metadata:
     assent.dev/policy: db-guard
   name: db
   namespace: shop
-`, printed(t, scanned(t, Wish{}, set("db", "image: opensearch"))[0]))
-	require.Nil(t, scanned(t, Wish{}, set("db", with("opensearch", "DISABLE_SECURITY_PLUGIN", "true")))[0].Plan.Create)
+`, printed(t, scanned(t, Request{}, set("db", "image: opensearch"))[0]))
+	require.Nil(t, scanned(t, Request{}, set("db", with("opensearch", "DISABLE_SECURITY_PLUGIN", "true")))[0].Plan.Create)
 }

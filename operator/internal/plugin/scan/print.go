@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Labels are those that the plan puts on each set.
+// Labels returns the labels that the plan puts on each set.
 func (p *Plan) Labels() map[string]string {
 	labels := map[string]string{v1alpha1.LabelPolicy: p.Policy}
 	if p.Application != "" {
@@ -17,15 +17,15 @@ func (p *Plan) Labels() map[string]string {
 	return labels
 }
 
-// OnlyDrains is the sentence for a plan whose new Policy leaves the owner's work alone; empty for any other plan.
-func (a *Application) OnlyDrains() string {
+// OnlyDrainsNote returns a note if the plan's new Policy leaves rollouts to the owner, and otherwise "".
+func (a *Application) OnlyDrainsNote() string {
 	if p := a.Plan.Create; p == nil || p.Spec.Holds == nil {
 		return ""
 	}
 	return "Only drains are held: " + cmp.Or(a.Owner, "whoever creates the pods") + " rolls, scales and deletes pods as before"
 }
 
-// Manifests are the plan's YAML documents. That of a StatefulSet has only the labels to add, as a patch for kustomize does.
+// Manifests returns the plan's YAML documents. That of a StatefulSet has only the labels to add, like a patch for kustomize.
 func (a *Application) Manifests() (documents []string, err error) {
 	if p := a.Plan.Create; p != nil {
 		text, err := yaml.Marshal(p)

@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Protection is the best that a pod has in a drain.
+// Protection is the strongest protection that a pod has in a drain.
 type Protection string
 
 // Protections.
@@ -21,11 +21,11 @@ const (
 	HeldUnseen Protection = "Unseen"
 	ByPDB      Protection = "PDB"
 	ByNothing  Protection = "Nothing"
-	// Unknown: the account may not list what would tell.
+	// Unknown is for a pod whose PDBs or stand-in the user may not list.
 	Unknown Protection = "Unknown"
 )
 
-// Pod is one with a PVC.
+// Pod is a pod with a PVC.
 type Pod struct {
 	Name       string     `json:"name"`
 	Node       string     `json:"node,omitempty"`
@@ -37,7 +37,7 @@ type Pod struct {
 // AsksPolicy reports whether the pod's eviction waits for a policy.
 func (p Pod) AsksPolicy() bool { return p.Protection == ByAssent || p.Protection == HeldUnseen }
 
-// PDB is one that Assent does not keep.
+// PDB is a PodDisruptionBudget that Assent does not manage.
 type PDB struct {
 	Name string `json:"name"`
 	// Allows is how many disruptions it allows now.
@@ -56,10 +56,13 @@ type Sum struct {
 func sumOf(all []Application) *Sum {
 	s := &Sum{ProtectedBy: map[Protection]int{ByAssent: 0, ByPDB: 0, ByNothing: 0}}
 	for i := range all {
-		s.Applications, s.Pods = s.Applications+min(1, len(all[i].Pods)), s.Pods+len(all[i].Pods)
+		if len(all[i].Pods) > 0 {
+			s.Applications++
+		}
+		s.Pods += len(all[i].Pods)
 		for _, p := range all[i].Pods {
 			s.ProtectedBy[p.Protection]++
-			if p.Protection == ByAssent && all[i].Sight == PodsOnly {
+			if p.Protection == ByAssent && all[i].Visibility == PodsOnly {
 				s.PodsOnly++
 			}
 		}
@@ -69,18 +72,18 @@ func sumOf(all []Application) *Sum {
 
 // addProtection lists the pods with a PVC, and the PDBs of all pods.
 func (g *group) addProtection(a *Application) {
-	if !g.in.NoBudgets {
+	if !g.in.PDBsUnknown {
 		a.PDBs = []string{}
 	}
 	for _, m := range g.members {
-		for _, s := range m.shares() {
-			for _, at := range g.budgetsOf(s.labels) {
-				a.PDBs = append(a.PDBs, g.Budgets[at].Name)
+		for _, s := range m.podBatches() {
+			for _, at := range g.pdbsSelecting(s.labels) {
+				a.PDBs = append(a.PDBs, g.PDBs[at].Name)
 			}
 		}
 		for _, p := range m.pods {
 			if hasPVC(p) {
-				a.Pods = append(a.Pods, g.protected(p))
+				a.Pods = append(a.Pods, g.describePod(p))
 			}
 		}
 	}
@@ -88,20 +91,22 @@ func (g *group) addProtection(a *Application) {
 	a.PDBs = slices.Compact(a.PDBs)
 }
 
-// protected goes by what the operator has done, since a label or a Policy may have no effect.
-func (g *group) protected(p *corev1.Pod) Pod {
+// describePod returns the pod with its protection. It reads the stand-in that the operator has created, since a label or a Policy may have no
+// effect.
+func (g *group) describePod(p *corev1.Pod) Pod {
 	pod := Pod{Name: p.Name, Node: p.Spec.NodeName, Ready: statefulpod.Ready(p), Protection: ByNothing}
-	for _, at := range g.budgetsOf(p.Labels) {
-		pod.PDBs = append(pod.PDBs, PDB{g.Budgets[at].Name, g.Budgets[at].Status.DisruptionsAllowed})
+	for _, at := range g.pdbsSelecting(p.Labels) {
+		pod.PDBs = append(pod.PDBs, PDB{g.PDBs[at].Name, g.PDBs[at].Status.DisruptionsAllowed})
 	}
 	name := p.Labels[v1alpha1.LabelSet]
-	switch set := g.set(name); {
-	case set != nil && !guard.HoldsNothing(set) && snapshot.Holds(set).Has(v1alpha1.HeldDrains):
+	set := g.setNamed(name)
+	switch {
+	case set != nil && !guard.HoldsNothing(set) && snapshot.HeldSteps(set).Has(v1alpha1.HeldDrains):
 		pod.Protection = ByAssent
-		if sight, _ := g.sightOf(set); sight == Unseen {
+		if visibility, _ := g.visibilityOfSet(set); visibility == Unseen {
 			pod.Protection = HeldUnseen
 		}
-	case name != "" && g.in.NoStandIns, g.in.NoBudgets:
+	case name != "" && g.in.StandInsUnknown, g.in.PDBsUnknown:
 		pod.Protection = Unknown
 	case len(pod.PDBs) > 0:
 		pod.Protection = ByPDB

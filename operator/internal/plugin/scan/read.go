@@ -25,15 +25,17 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Read looks at a namespace, or with everywhere at all. What the account may not list is noted, and left out.
+// Read reads the objects of a namespace, or of all namespaces. It notes and skips what the user may not list.
 func Read(ctx context.Context, r client.Reader, namespace string, everywhere bool) (Input, error) {
-	c, sets, where := &snapshot.Cluster{Client: r}, &appsv1.StatefulSetList{}, client.InNamespace(namespace)
+	c := &snapshot.Cluster{Client: r}
+	sets := &appsv1.StatefulSetList{}
+	where := client.InNamespace(namespace)
 	if everywhere {
 		where = ""
 	}
 	err := r.List(ctx, sets, where)
 	if everywhere && apierrors.IsForbidden(err) {
-		c.Lack("other namespaces than %s: you may not list their StatefulSets", namespace)
+		c.NoteMissing("other namespaces than %s: you may not list their StatefulSets", namespace)
 		where = client.InNamespace(namespace)
 		err = r.List(ctx, sets, where)
 	}
@@ -43,32 +45,44 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	case err != nil:
 		return Input{}, fmt.Errorf("listing statefulsets: %w", err)
 	}
-	in := Input{Everywhere: everywhere}
-	pods, budgets, networks := &corev1.PodList{}, &policyv1.PodDisruptionBudgetList{}, &networkingv1.NetworkPolicyList{}
-	policies, standIns := &v1alpha1.PolicyList{}, &v1alpha1.LiStatefulSetList{}
+	in := Input{AllNamespaces: everywhere}
+	pods := &corev1.PodList{}
+	pdbs := &policyv1.PodDisruptionBudgetList{}
+	networks := &networkingv1.NetworkPolicyList{}
+	policies := &v1alpha1.PolicyList{}
+	standIns := &v1alpha1.LiStatefulSetList{}
 	err = c.List(ctx, "listatefulsets", standIns, where)
-	if in.NotInstalled = meta.IsNoMatchError(err) || apierrors.IsNotFound(err); in.NotInstalled {
+	in.NotInstalled = meta.IsNoMatchError(err) || apierrors.IsNotFound(err)
+	if in.NotInstalled {
 		err = nil
 	} else if err == nil {
 		policies.Items, err = snapshot.Policies(ctx, r, string(where))
 	}
 	if err := cmp.Or(err,
 		c.List(ctx, "pods", pods, where),
-		c.List(ctx, "poddisruptionbudgets", budgets, where), c.List(ctx, "networkpolicies", networks, where),
+		c.List(ctx, "poddisruptionbudgets", pdbs, where),
+		c.List(ctx, "networkpolicies", networks, where),
 	); err != nil {
 		return Input{}, err
 	}
-	if in.Local, err = onLocalDisks(ctx, r, where, pods.Items, !in.NotInstalled); err != nil {
+	in.Local, err = podsOnLocalDisks(ctx, r, where, pods.Items, !in.NotInstalled)
+	if err != nil {
 		return Input{}, err
 	}
 	owners, err := readOwners(ctx, c, where, pods.Items)
 	if err != nil {
 		return Input{}, err
 	}
-	// Only a list that was read has a version.
-	in.NoBudgets, in.NoStandIns, in.Lacks = budgets.ResourceVersion == "", standIns.ResourceVersion == "" && !in.NotInstalled, c.Lacks
-	for _, list := range append(owners, sets, pods, budgets, networks, policies, standIns) {
-		if err := meta.EachListItem(list, func(o runtime.Object) error { in.add(o.(client.Object)); return nil }); err != nil {
+	// Only a list that was read has a resourceVersion.
+	in.PDBsUnknown = pdbs.ResourceVersion == ""
+	in.StandInsUnknown = standIns.ResourceVersion == "" && !in.NotInstalled
+	in.Lacks = c.Lacks
+	addObject := func(o runtime.Object) error {
+		in.addObject(o.(client.Object))
+		return nil
+	}
+	for _, list := range append(owners, sets, pods, pdbs, networks, policies, standIns) {
+		if err := meta.EachListItem(list, addObject); err != nil {
 			return Input{}, err
 		}
 	}
@@ -85,18 +99,21 @@ func readOwners(ctx context.Context, c *snapshot.Cluster, where client.InNamespa
 		{"ReplicaSet", "deployments", appsv1.SchemeGroupVersion.WithKind("DeploymentList")},
 		{"Job", "jobs", batchv1.SchemeGroupVersion.WithKind("JobList")},
 	} {
-		if slices.ContainsFunc(pods, func(p corev1.Pod) bool {
-			return isOwnedBy(&p, k.ofPod) && (hasPVC(&p) || p.Labels[v1alpha1.LabelSet] != "")
-		}) {
+		isOwnedAndStateful := func(p corev1.Pod) bool { return isOwnedBy(&p, k.ofPod) && isStateful(&p) }
+		if slices.ContainsFunc(pods, isOwnedAndStateful) {
 			list := &metav1.PartialObjectMetadataList{}
 			list.SetGroupVersionKind(k.list)
-			lists, err = append(lists, list), cmp.Or(err, c.List(ctx, k.resource, list, where))
+			lists = append(lists, list)
+			listErr := c.List(ctx, k.resource, list, where)
+			if err == nil {
+				err = listErr
+			}
 		}
 	}
 	return lists, err
 }
 
-// Kinds are those that count in a file.
+// Kinds are the kinds that a scan reads from a file, each with its constructor.
 var Kinds = map[schema.GroupVersionKind]func() client.Object{
 	guard.StatefulSetKind: func() client.Object { return &appsv1.StatefulSet{} },
 	policyv1.SchemeGroupVersion.WithKind("PodDisruptionBudget"): func() client.Object { return &policyv1.PodDisruptionBudget{} },
@@ -104,9 +121,9 @@ var Kinds = map[schema.GroupVersionKind]func() client.Object{
 	v1alpha1.GroupVersion.WithKind("Policy"):                    func() client.Object { return &v1alpha1.Policy{} },
 }
 
-// Of takes manifests of Kinds. Those without a namespace are in the given one.
-func Of(manifests []*unstructured.Unstructured, namespace string) (Input, error) {
-	in := Input{NoStandIns: true, FromFiles: true}
+// FromManifests returns the Input for manifests of Kinds. Those without a namespace are put into the given one.
+func FromManifests(manifests []*unstructured.Unstructured, namespace string) (Input, error) {
+	in := Input{StandInsUnknown: true, FromFiles: true}
 	for _, m := range manifests {
 		o := Kinds[m.GroupVersionKind()]()
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, o); err != nil {
@@ -116,28 +133,32 @@ func Of(manifests []*unstructured.Unstructured, namespace string) (Input, error)
 			return Input{}, fmt.Errorf("a %s has no metadata.name; write one", m.GetKind())
 		}
 		o.SetNamespace(cmp.Or(o.GetNamespace(), namespace))
-		in.add(o)
+		in.addObject(o)
 	}
 	return in, nil
 }
 
-func (in *Input) add(object client.Object) {
+func (in *Input) addObject(object client.Object) {
 	if in.Namespaces == nil {
 		in.Namespaces = map[string]*Namespace{}
 	}
-	n := cmp.Or(in.Namespaces[object.GetNamespace()], &Namespace{Above: map[types.UID]*metav1.OwnerReference{}})
-	in.Namespaces[object.GetNamespace()] = n
+	n := in.Namespaces[object.GetNamespace()]
+	if n == nil {
+		n = &Namespace{Owners: map[types.UID]*metav1.OwnerReference{}}
+		in.Namespaces[object.GetNamespace()] = n
+	}
 	switch o := object.(type) {
 	case *appsv1.StatefulSet:
 		n.Sets = append(n.Sets, *o)
 	case *corev1.Pod:
 		n.Pods = append(n.Pods, *o)
 	case *policyv1.PodDisruptionBudget:
-		n.Budgets, n.selectors = append(n.Budgets, *o), append(n.selectors, selectorOf(o))
+		n.PDBs = append(n.PDBs, *o)
+		n.pdbSelectors = append(n.pdbSelectors, selectorOf(o))
 	case *networkingv1.NetworkPolicy:
-		n.Networks = append(n.Networks, *o)
+		n.NetworkPolicies = append(n.NetworkPolicies, *o)
 	case *metav1.PartialObjectMetadata:
-		n.Above[o.UID] = firstOwner(o)
+		n.Owners[o.UID] = firstOwner(o)
 	case *v1alpha1.Policy:
 		n.Policies = append(n.Policies, *o)
 	case *v1alpha1.LiStatefulSet:

@@ -17,26 +17,26 @@ import (
 
 var keepsNoData = regexp.MustCompile(`(^|-)(` + dataless + `)$`)
 
-// risks leaves out what a guard prevents, once there is one.
-func (g *group) risks(now state, sight Sight) (all []risk) {
-	pods := g.pods()
+// drainRisks returns what could go wrong in a drain. For a guarded application it omits what the guard prevents.
+func (g *group) drainRisks(now guardState, visibility Visibility) (all []risk) {
+	pods := g.countPods()
 	switch {
-	case pods == 0, g.staysOut() != "":
+	case pods == 0, g.whyUnsupported() != "":
 		return nil
 	case pods == 1:
 		all = append(all, risk{pauses, "a single instance: it is down while its pod moves"})
 	case g.system != nil && g.system.plain && !g.operatorFailsOver():
 		all = append(all, risk{pauses, "no failover that Assent knows of: writes pause while the primary is away"})
 	}
-	holdsDrains := now.whole && now.holds.Has(v1alpha1.HeldDrains)
-	if holdsDrains && sight == Unseen && pods > 1 {
+	holdsDrains := now.inForce && now.holds.Has(v1alpha1.HeldDrains)
+	if holdsDrains && visibility == Unseen && pods > 1 {
 		all = append(all, risk{blocks, "it waits, since the ACM cannot see the members"})
 	}
 	if g.members[0].kind == kindBare {
 		all = append(all, risk{weakens, "no owner: Kubernetes recreates no evicted pod"})
 	}
-	if !g.in.NoBudgets {
-		all = append(all, g.budgetRisks(pods, holdsDrains)...)
+	if !g.in.PDBsUnknown {
+		all = append(all, g.pdbRisks(pods, holdsDrains)...)
 	}
 	for _, m := range g.members {
 		for _, r := range g.memberRisks(m, now) {
@@ -52,14 +52,14 @@ func (g *group) risks(now state, sight Sight) (all []risk) {
 	return all
 }
 
-func (g *group) memberRisks(m *member, now state) (all []risk) {
+func (g *group) memberRisks(m *member, now guardState) (all []risk) {
 	if g.losesData(m) {
 		all = append(all, risk{weakens, m.Name + " has no persistent volume: an evicted pod loses its data"})
 	}
-	if now.whole && !m.ofPods() && m.owner != "" && g.selecting(m) == nil {
+	if now.inForce && !m.isPodGroup() && m.owner != "" && g.policySelecting(m) == nil {
 		all = append(all, risk{unguarded, fmt.Sprintf("%s owns %s and may drop its label, which ends the guard", m.owner, m.Name)})
 	}
-	if set := g.set(m.setName()); set != nil {
+	if set := g.setNamed(m.setName()); set != nil {
 		if veto := workload.FactsOf(set).Veto; veto != nil {
 			all = append(all, risk{blocks, "it waits: " + veto.Message})
 		}
@@ -67,16 +67,18 @@ func (g *group) memberRisks(m *member, now state) (all []risk) {
 	return all
 }
 
-// losesData: of an unknown system, only an emptyDir shows that it writes at all.
+// losesData reports whether the member writes data, and has no volume that outlives a pod. For an unknown system, only an emptyDir shows that
+// it writes.
 func (g *group) losesData(m *member) bool {
-	volumes := m.spec().Volumes
+	volumes := m.podSpec().Volumes
 	lasts := len(m.Spec.VolumeClaimTemplates) > 0 || slices.ContainsFunc(volumes, func(v corev1.Volume) bool {
 		return v.PersistentVolumeClaim != nil || v.HostPath != nil || v.NFS != nil
 	})
 	writes := g.system != nil || slices.ContainsFunc(volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
-	return m.replicas() > 0 && writes && !lasts && !keepsNoData.MatchString(m.Name)
+	return m.replicaCount() > 0 && writes && !lasts && !keepsNoData.MatchString(m.Name)
 }
 
+// podRisks returns the risks that come from where the pods run, and from those that are not ready.
 func (g *group) podRisks() (all []risk) {
 	onNode := map[string][]string{}
 	var down, local []string
@@ -100,21 +102,22 @@ func (g *group) podRisks() (all []risk) {
 		}
 	}
 	if len(crowded) > 0 {
-		all = append(all, risk{weakens, "several members on one node: " + few(crowded)})
+		all = append(all, risk{weakens, "several members on one node: " + joinFirstNames(crowded)})
 	}
 	if len(local) > 0 {
-		all = append(all, risk{weakens, "data on local disks, which is lost if a node goes for good; only a LiStatefulSet swaps first: " + few(local)})
+		all = append(all, risk{weakens, "data on local disks, which is lost if a node goes for good; only a LiStatefulSet swaps first: " + joinFirstNames(local)})
 	}
 	if len(down) > 0 {
-		all = append(all, risk{weakens, "not ready already: " + few(down)})
+		all = append(all, risk{weakens, "not ready already: " + joinFirstNames(down)})
 	}
 	return all
 }
 
-func few(names []string) string {
-	const most = 3
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+// joinFirstNames returns a text such as "a, b, c and 2 more".
+func joinFirstNames(names []string) string {
+	const maxNames = 3
+	if len(names) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
 	}
 	return strings.Join(names, ", ")
 }

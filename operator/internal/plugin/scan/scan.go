@@ -1,5 +1,5 @@
-// Package scan tells of StatefulSets and of other pods with PVCs which systems they run, which belong together, what a drain could do
-// to them, and how to guard them. It needs nothing of Assent in the cluster, and reads no Secret.
+// Package scan reports on StatefulSets and other pods with PVCs: which systems they run, which belong together, what a drain could do
+// to them, and how to guard them. It works without Assent in the cluster, and reads no Secret.
 package scan
 
 import (
@@ -24,32 +24,32 @@ import (
 // Input is what was read, by namespace.
 type Input struct {
 	Namespaces map[string]*Namespace
-	// NoBudgets and NoStandIns: they could not be read, so their absence says nothing.
-	NoBudgets, NoStandIns bool
-	// FromFiles: the objects are manifests, which may never have been applied.
+	// PDBsUnknown and StandInsUnknown are true if PDBs or stand-ins could not be read, so that their absence proves nothing.
+	PDBsUnknown, StandInsUnknown bool
+	// FromFiles is true if the objects are manifests, which may never have been applied.
 	FromFiles bool
-	// NotInstalled: the cluster lacks Assent's kinds.
+	// NotInstalled is true if the cluster lacks Assent's CRDs.
 	NotInstalled bool
-	// Everywhere: all namespaces were asked for.
-	Everywhere bool
+	// AllNamespaces is true if all namespaces were requested.
+	AllNamespaces bool
 	// Local are the pods whose data is on their node's disks.
 	Local map[types.NamespacedName]bool
 	Lacks []string
 }
 
-// Namespace has the objects of one.
+// Namespace has the objects of one namespace.
 type Namespace struct {
-	Sets     []appsv1.StatefulSet
-	Pods     []corev1.Pod
-	Budgets  []policyv1.PodDisruptionBudget
-	Networks []networkingv1.NetworkPolicy
-	Policies guard.Policies
+	Sets            []appsv1.StatefulSet
+	Pods            []corev1.Pod
+	PDBs            []policyv1.PodDisruptionBudget
+	NetworkPolicies []networkingv1.NetworkPolicy
+	Policies        guard.Policies
 	// StandIns has the other LiStatefulSets too.
 	StandIns []v1alpha1.LiStatefulSet
-	// Above has the owners of ReplicaSets, Deployments and Jobs. No custom resource is read: few accounts may.
-	Above map[types.UID]*metav1.OwnerReference
-	// selectors are those of Budgets.
-	selectors []labels.Selector
+	// Owners has the owners of ReplicaSets, Deployments and Jobs, by the UID of the owned object. No custom resource is read: few users may.
+	Owners map[types.UID]*metav1.OwnerReference
+	// pdbSelectors has the selector of each of the PDBs.
+	pdbSelectors []labels.Selector
 }
 
 // Report is what -o json prints.
@@ -73,17 +73,17 @@ type Application struct {
 	Pods  []Pod  `json:"pods,omitempty"`
 	// PDBs select its pods. The list is absent if they could not be read.
 	PDBs []string `json:"pdbs,omitzero"`
-	// Guarded: nothing is left to do, except to apply scanned files. Guard says how far it is guarded; empty for not at all.
+	// Guarded is true if nothing is left to do, except to apply scanned files. Guard describes how far it is guarded, and is empty for not at all.
 	Guarded bool   `json:"guarded"`
 	Guard   string `json:"guard,omitempty"`
 	// Holds are the steps that its policy holds, unless it holds all.
 	Holds v1alpha1.Holds `json:"holds,omitempty"`
-	// Note says why Assent is not for it.
+	// Note is why Assent should not guard it.
 	Note string `json:"note,omitempty"`
 	// Risks are what could go wrong in a drain today.
-	Risks  []string `json:"risks,omitempty"`
-	Sight  Sight    `json:"sight,omitempty"`
-	Access `json:",inline"`
+	Risks      []string   `json:"risks,omitempty"`
+	Visibility Visibility `json:"sight,omitempty"`
+	Access     `json:",inline"`
 	// Command guards it, or leads to what is in the way.
 	Command string `json:"command,omitempty"`
 	Plan    Plan   `json:"-"`
@@ -99,7 +99,7 @@ type Set struct {
 	Kind string `json:"kind,omitempty"`
 }
 
-// Names are those of its sets.
+// Names returns the names of its sets.
 func (a *Application) Names() (names []string) {
 	for _, s := range a.Sets {
 		names = append(names, s.Name)
@@ -107,8 +107,8 @@ func (a *Application) Names() (names []string) {
 	return names
 }
 
-// Wish is what a person chooses in the scan's place. Empty fields choose nothing.
-type Wish struct {
+// Request holds the user's choices that replace the scan's own. Empty fields leave the choice to the scan.
+type Request struct {
 	// Sets limit the report to their applications.
 	Sets []string
 	// Policy goes into the label of exactly those sets. For other pods, a new Policy extends it.
@@ -118,51 +118,56 @@ type Wish struct {
 	Observe bool
 }
 
-// groups are those that the wish is about.
-func (w Wish) groups(all [][]*member) (groups [][]*member) {
+// chooseGroups returns all groups, unless the request names a policy. Then it returns the named groups of pods, and the named StatefulSets: as
+// one group if the request names an application, and otherwise each alone.
+func (w Request) chooseGroups(all [][]*member) (groups [][]*member) {
 	if w.Policy == "" {
 		return all
 	}
 	isNamed := func(m *member) bool { return slices.Contains(w.Sets, m.Name) }
-	groups = slices.DeleteFunc(slices.Clone(all), func(g []*member) bool { return !g[0].ofPods() || !slices.ContainsFunc(g, isNamed) })
-	named := slices.DeleteFunc(slices.Concat(all...), func(m *member) bool { return m.ofPods() || !isNamed(m) })
+	groups = slices.DeleteFunc(slices.Clone(all), func(g []*member) bool {
+		return !g[0].isPodGroup() || !slices.ContainsFunc(g, isNamed)
+	})
+	named := slices.DeleteFunc(slices.Concat(all...), func(m *member) bool { return m.isPodGroup() || !isNamed(m) })
 	if w.Application != "" && len(named) > 0 {
 		return append(groups, named)
 	}
 	return slices.AppendSeq(groups, slices.Chunk(named, 1))
 }
 
-// Make scans. Applications are sorted by namespace, and by the name of their first set.
-func Make(in Input, systems Systems, shell cause.Shell, wish Wish) *Report {
+// Make builds the report of a scan. Applications are sorted by namespace, and by the name of their first set.
+func Make(in Input, systems Systems, shell cause.Shell, request Request) *Report {
 	r := &Report{Applications: []Application{}, NotInstalled: in.NotInstalled, Lacks: in.Lacks}
 	for _, name := range slices.Sorted(maps.Keys(in.Namespaces)) {
 		n := in.Namespaces[name]
 		slices.SortFunc(n.Sets, func(a, b appsv1.StatefulSet) int { return strings.Compare(a.Name, b.Name) })
 		slices.SortFunc(n.Pods, func(a, b corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
 		taken := map[string]bool{}
-		for _, members := range wish.groups(together(n.members(systems))) {
+		for _, members := range request.chooseGroups(groupByApplication(n.findMembers(systems))) {
 			g := &group{members: members, system: members[0].system, systems: systems, Namespace: n, in: &in, shell: shell}
 			own := g.applicationName(taken)
-			g.name, g.shared, taken[own] = cmp.Or(wish.Application, own), len(members) > 1 || wish.Application != "", true
+			taken[own] = true
+			g.name = cmp.Or(request.Application, own)
+			g.shared = len(members) > 1 || request.Application != ""
 			var a Application
 			switch {
-			case wish.Policy != "":
-				a = g.labeled(wish)
-			case len(wish.Sets) == 0 || slices.ContainsFunc(wish.Sets, g.has):
-				a = g.application(wish)
+			case request.Policy != "":
+				a = g.applicationWithPolicy(request)
+			case len(request.Sets) == 0 || slices.ContainsFunc(request.Sets, g.hasMember):
+				a = g.scanApplication(request)
 			default:
 				continue
 			}
 			r.Applications = append(r.Applications, a)
 		}
 	}
-	if in.Everywhere {
+	if in.AllNamespaces {
 		r.Sum = sumOf(r.Applications)
 	}
 	return r
 }
 
-// group is an application while it is looked at.
+// group is an application while it is being scanned.
 type group struct {
 	*Namespace
 	in      *Input
@@ -172,16 +177,17 @@ type group struct {
 	// system is nil when none is recognized.
 	system *System
 	name   string
-	// chosen is the policy that a person has named in the scan's place, if any.
+	// chosen is the policy that the user has named, if any.
 	chosen string
-	// shared: its sets must be told the application's name.
+	// shared is true if the sets need the application's name in a label.
 	shared bool
 }
 
-func (g *group) described() Application {
-	a := Application{Namespace: g.members[0].Namespace, Name: g.name, Owner: g.runBy(), Note: g.staysOut()}
+// baseApplication returns the part of the Application that does not depend on its policy.
+func (g *group) baseApplication() Application {
+	a := Application{Namespace: g.members[0].Namespace, Name: g.name, Owner: g.runBy(), Note: g.whyUnsupported()}
 	for _, m := range g.members {
-		a.Sets = append(a.Sets, Set{m.Name, m.replicas(), m.kind})
+		a.Sets = append(a.Sets, Set{m.Name, m.replicaCount(), m.kind})
 	}
 	g.addProtection(&a)
 	if g.system != nil {
@@ -190,43 +196,48 @@ func (g *group) described() Application {
 	return a
 }
 
-// labeled is the application under the policy that a person has named. That may be a Policy of the namespace.
-func (g *group) labeled(wish Wish) Application {
-	g.chosen = wish.Policy
-	g.system = g.systemOf(wish.Policy)
-	a := g.described()
-	a.Plan = Plan{Policy: wish.Policy, Application: wish.Application, Label: true}
-	if g.ofPods() {
-		a.Plan = g.podsUnder(wish.Policy)
+// applicationWithPolicy returns the Application under the policy that the user has named. That may be a Policy of the namespace.
+func (g *group) applicationWithPolicy(request Request) Application {
+	g.chosen = request.Policy
+	g.system = g.systemOf(request.Policy)
+	a := g.baseApplication()
+	a.Plan = Plan{Policy: request.Policy, Application: request.Application, Label: true}
+	if g.isPodGroup() {
+		a.Plan = g.planForPods(request.Policy)
 	}
-	if wish.Observe {
-		g.toTrial(&a.Plan)
+	if request.Observe {
+		g.planTrial(&a.Plan)
 	}
-	g.addAccess(&a, g.policyNamed(wish.Policy))
+	g.addAccess(&a, g.policyNamed(request.Policy))
 	return a
 }
 
-func (g *group) application(wish Wish) Application {
-	a, now := g.described(), g.state()
-	a.Guarded, a.Guard, a.Holds = now.whole, now.text, now.holds
-	a.Plan = g.plan(now)
+// scanApplication returns the Application with its present guard, its risks, and the plan that the scan suggests.
+func (g *group) scanApplication(request Request) Application {
+	a := g.baseApplication()
+	now := g.currentState()
+	a.Guarded = now.inForce
+	a.Guard = now.text
+	a.Holds = now.holds
+	a.Plan = g.planGuard(now)
 	switch {
 	case a.Plan.Instead != "":
 		a.Command = a.Plan.Instead
 	case !a.Guarded && a.Plan.Problem == "":
-		a.Command = g.kubectl(append([]string{"assent", "guard"}, a.Names()...)...)
+		a.Command = g.kubectlCommand(append([]string{"assent", "guard"}, a.Names()...)...)
 	}
-	if wish.Observe {
-		g.toTrial(&a.Plan) // before the to-dos, whose commands name the plan's Policy
+	if request.Observe {
+		g.planTrial(&a.Plan) // before the to-dos, whose commands name the plan's Policy
 	}
 	g.addAccess(&a, now.own)
-	a.setRisks(g.risks(now, a.Sight))
+	a.setRisks(g.drainRisks(now, a.Visibility))
 	return a
 }
 
-func (g *group) ofPods() bool { return g.members[0].ofPods() }
+// isPodGroup reports whether the members are pods of other workloads, not StatefulSets.
+func (g *group) isPodGroup() bool { return g.members[0].isPodGroup() }
 
-// runBy names the owner or the operator of a member; empty if none has one.
+// runBy returns the first owner or operator of a member, or "".
 func (g *group) runBy() (name string) {
 	for _, m := range g.members {
 		name = cmp.Or(name, m.owner, m.operator)
@@ -234,10 +245,11 @@ func (g *group) runBy() (name string) {
 	return name
 }
 
-func (g *group) has(set string) bool {
+func (g *group) hasMember(set string) bool {
 	return slices.ContainsFunc(g.members, func(m *member) bool { return m.Name == set })
 }
 
-func (g *group) kubectl(args ...string) string {
+// kubectlCommand returns a kubectl command for the group's namespace.
+func (g *group) kubectlCommand(args ...string) string {
 	return g.shell.Kubectl(g.members[0].Namespace, args...)
 }

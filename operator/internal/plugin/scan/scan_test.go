@@ -48,18 +48,18 @@ func with(image, variable, value string) string {
 	return fmt.Sprintf("image: %s, env: [{name: %s, value: %q}]", image, variable, value)
 }
 
-func scanned(t *testing.T, wish Wish, all ...client.Object) []Application {
+func scanned(t *testing.T, wish Request, all ...client.Object) []Application {
 	t.Helper()
-	return scannedIn(t, Input{NoStandIns: true}, wish, all...)
+	return scannedIn(t, Input{StandInsUnknown: true}, wish, all...)
 }
 
-func scannedIn(t *testing.T, in Input, wish Wish, all ...client.Object) []Application {
+func scannedIn(t *testing.T, in Input, wish Request, all ...client.Object) []Application {
 	t.Helper()
 	systems, err := Shipped()
 	require.NoError(t, err)
 	for _, o := range all {
 		o.SetNamespace("shop")
-		in.add(o)
+		in.addObject(o)
 	}
 	return Make(in, systems, cause.Shell{}, wish).Applications
 }
@@ -96,7 +96,7 @@ func TestSystems(t *testing.T) {
 		},
 	} {
 		for _, container := range containers {
-			require.Equal(t, want, scanned(t, Wish{}, set("db", container))[0].System, container)
+			require.Equal(t, want, scanned(t, Request{}, set("db", container))[0].System, container)
 		}
 	}
 }
@@ -136,7 +136,7 @@ func TestWhichSetsBelongTogether(t *testing.T) {
 	} {
 		for range 2 {
 			var got []string
-			for _, a := range scanned(t, Wish{}, c.sets...) {
+			for _, a := range scanned(t, Request{}, c.sets...) {
 				got = append(got, a.Name+"="+strings.Join(a.Names(), "+"))
 			}
 			require.Equal(t, c.want, strings.Join(got, " "), name)
@@ -188,20 +188,20 @@ func TestRisks(t *testing.T) {
 		{objects{set("db", "image: postgres"), one}, "no failover that Assent knows of: writes pause while the primary is away"},
 		{objects{set("db", "image: etcd", owned, "labels: {assent.dev/policy: etcd}")}, "Cluster orders owns db and may drop its label, which ends the guard"},
 	} {
-		require.Equal(t, c.want, strings.Join(scanned(t, Wish{}, c.all...)[0].Risks, "; "))
+		require.Equal(t, c.want, strings.Join(scanned(t, Request{}, c.all...)[0].Risks, "; "))
 	}
-	require.Empty(t, scannedIn(t, Input{NoBudgets: true}, Wish{}, db)[0].Risks)
+	require.Empty(t, scannedIn(t, Input{PDBsUnknown: true}, Request{}, db)[0].Risks)
 }
 
 func TestAccess(t *testing.T) {
 	const container = "image: etcd, ports: [{name: client, containerPort: 2379}], env: [{name: ETCD_ROOT_PASSWORD, %s}]"
 	db := set("db", fmt.Sprintf(container, "valueFrom: {secretKeyRef: {name: auth, key: root}}"), "labels: {assent.dev/policy: own}")
-	require.Equal(t, Access{Secrets: []Secret{{"auth", []string{"root"}}}, User: "root", Ports: []int{2379}}, scanned(t, Wish{}, db)[0].Access)
+	require.Equal(t, Access{Secrets: []Secret{{"auth", []string{"root"}}}, User: "root", Ports: []int{2379}}, scanned(t, Request{}, db)[0].Access)
 	own := parsed[v1alpha1.Policy]("{metadata: {name: own}, spec: {extends: etcd, connection: {secretRef: {name: reader}}}}")
-	require.Equal(t, []Secret{{Name: "reader"}}, scanned(t, Wish{}, db, own)[0].Secrets)
-	require.Empty(t, scanned(t, Wish{Sets: []string{"db"}, Policy: "default"}, db)[0].Secrets)
+	require.Equal(t, []Secret{{Name: "reader"}}, scanned(t, Request{}, db, own)[0].Secrets)
+	require.Empty(t, scanned(t, Request{Sets: []string{"db"}, Policy: "default"}, db)[0].Secrets)
 
-	plain := scanned(t, Wish{}, set("db", fmt.Sprintf(container, "value: hunter2")))[0]
+	plain := scanned(t, Request{}, set("db", fmt.Sprintf(container, "value: hunter2")))[0]
 	require.True(t, plain.PasswordInSpec)
 	require.NotContains(t, fmt.Sprint(plain), "hunter2")
 
@@ -210,23 +210,23 @@ func TestAccess(t *testing.T) {
 		"ingress: [{ports: [{port: client}]}]": false, "ingress: [{ports: [{port: 2000, endPort: 3000}], from: [{namespaceSelector: {}}]}]": false,
 		"policyTypes: [Egress]": false, "podSelector: {matchLabels: {app: log}}": false,
 	} {
-		todo := scanned(t, Wish{}, db, parsed[networkingv1.NetworkPolicy]("{metadata: {name: net}, spec: {%s}}", spec))[0].ToDo
+		todo := scanned(t, Request{}, db, parsed[networkingv1.NetworkPolicy]("{metadata: {name: net}, spec: {%s}}", spec))[0].ToDo
 		require.Equal(t, closed, len(todo) == 1 && todo[0].Text == "NetworkPolicy net closes port 2379; open it to the ACM", spec)
 	}
 }
 
 func TestNamesInCommandsStayText(t *testing.T) {
-	require.Equal(t, `kubectl assent guard '$(reboot); x' -n shop`, scanned(t, Wish{}, set("$(reboot); x", "image: etcd"))[0].Command)
-	a := scanned(t, Wish{}, set("db", "image: etcd, env: [{name: ETCD_TRUSTED_CA_FILE, value: '/a;b'}]"))[0]
+	require.Equal(t, `kubectl assent guard '$(reboot); x' -n shop`, scanned(t, Request{}, set("$(reboot); x", "image: etcd"))[0].Command)
+	a := scanned(t, Request{}, set("db", "image: etcd, env: [{name: ETCD_TRUSTED_CA_FILE, value: '/a;b'}]"))[0]
 	require.Equal(t, "kubectl exec -n shop statefulset/db -- cat '/a;b' | kubectl create secret generic db-assent-ca --from-file=ca.crt=/dev/stdin -n shop",
 		a.ToDo[0].Command)
 }
 
 func TestOf(t *testing.T) {
 	t.Run("guarded only once applied", func(t *testing.T) {
-		in, err := Of(nil, "shop")
+		in, err := FromManifests(nil, "shop")
 		require.NoError(t, err)
-		a := scannedIn(t, in, Wish{}, set("db", "image: etcd", "labels: {assent.dev/policy: etcd}"))[0]
+		a := scannedIn(t, in, Request{}, set("db", "image: etcd", "labels: {assent.dev/policy: etcd}"))[0]
 		require.Equal(t, "once applied, by policy etcd", a.Guard)
 		require.Empty(t, a.Command, "the file needs no change")
 	})

@@ -7,32 +7,33 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// adoptWatcher gives servers the system of their Sentinels. They look like plain replication when those have a set of their own.
-func (m *member) adoptWatcher(all, servers []*member) {
+// adoptSentinels gives servers the system of their Sentinels. If those have a set of their own, the servers look like plain replication.
+func (m *member) adoptSentinels(all, servers []*member) {
 	for _, o := range all {
-		if o.mayWatch(m) && (m.related(o) || o.watchesAcrossOwners(m, all, servers)) {
+		if o.mayWatch(m) && (m.isRelatedTo(o) || o.watchesAcrossOwners(m, all, servers)) {
 			m.system = o.system
-			m.watcher = o
+			m.sentinels = o
 			return
 		}
 	}
 }
 
-// plainServers returns the members that no bundle with signs has claimed.
+// plainServers returns the members whose system is plain replication, since no bundle with signs has matched them.
 func plainServers(all []*member) []*member {
 	return slices.DeleteFunc(slices.Clone(all), func(m *member) bool { return m.system == nil || !m.system.plain })
 }
 
 // mayWatch reports whether m has only Sentinels, and the servers run their image.
 func (m *member) mayWatch(servers *member) bool {
-	if m.system == nil || len(m.system.Signs) == 0 || !m.system.Runs(servers.spec()) {
+	if m.system == nil || len(m.system.Signs) == 0 || !m.system.Runs(servers.podSpec()) {
 		return false
 	}
-	return m.system.Listens(m.spec()) && !servers.system.Listens(m.spec())
+	return m.system.Listens(m.podSpec()) && !servers.system.Listens(m.podSpec())
 }
 
-// watchesAcrossOwners is for OT's redis-operator, where a RedisSentinel names its RedisReplication in a resource that the scan cannot
-// read. Older releases give the Sentinels the primary's address. Otherwise the names must agree, or neither may have another choice.
+// watchesAcrossOwners reports whether m's Sentinels watch the servers under OT's redis-operator. There a RedisSentinel names its
+// RedisReplication in a resource that the scan cannot read. Older releases give the Sentinels the primary's address. Otherwise the names must
+// agree, or there must be only one of each.
 func (m *member) watchesAcrossOwners(servers *member, all, plain []*member) bool {
 	if !m.isOwnedByKind("RedisSentinel") || !servers.isOwnedByKind("RedisReplication") {
 		return false
@@ -41,7 +42,9 @@ func (m *member) watchesAcrossOwners(servers *member, all, plain []*member) bool
 	if slices.ContainsFunc(replications, m.hasAddressOf) {
 		return m.hasAddressOf(servers)
 	}
-	sameStem := func(o *member) bool { return strings.TrimSuffix(o.stem(), "-replication") == m.stem() }
+	sameStem := func(o *member) bool {
+		return strings.TrimSuffix(o.nameWithoutRole(), "-replication") == m.nameWithoutRole()
+	}
 	if slices.ContainsFunc(replications, sameStem) {
 		return sameStem(servers)
 	}
@@ -53,7 +56,7 @@ func (m *member) isOwnedByKind(kind string) bool { return strings.HasPrefix(m.ow
 
 // hasAddressOf reports whether the Sentinels' variable IP has the address or the host name of one of the servers.
 func (m *member) hasAddressOf(servers *member) bool {
-	for _, e := range mainContainer(m.spec(), "").Env {
+	for _, e := range mainContainer(m.podSpec(), "").Env {
 		if e.Name != "IP" || e.Value == "" {
 			continue
 		}

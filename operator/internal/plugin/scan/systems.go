@@ -20,16 +20,18 @@ type System struct {
 	// Policy is the bundle's name in a label.
 	Policy string
 	*connection.Hints
-	// votes: the bundle keeps a majority. holds: it can hold two members for good.
-	votes, holds bool
-	// plain: it is for what the other bundles of its image do not fit, which is a primary with replicas.
+	// hasQuorum is true if the bundle keeps a majority.
+	hasQuorum bool
+	// mayHoldPermanently is true if the bundle can hold two members permanently.
+	mayHoldPermanently bool
+	// plain is true for a primary with replicas: the bundle applies where the other bundles of its image do not.
 	plain bool
 }
 
 // Systems are those that a scan tells apart.
 type Systems []*System
 
-// Shipped reads the bundles that are built into the program.
+// Shipped reads the bundles that are built into the binary.
 func Shipped() (Systems, error) {
 	folders, err := fs.ReadDir(bundles.Files(), ".")
 	if err != nil {
@@ -47,15 +49,19 @@ func Shipped() (Systems, error) {
 				Config struct{ Checks map[string]any }
 			}
 		}
-		if err := errors.Join(decode(folder.Name(), ".manifest", &manifest), decode(folder.Name(), "data.json", &data)); err != nil {
+		if err := errors.Join(decodeBundleFile(folder.Name(), ".manifest", &manifest), decodeBundleFile(folder.Name(), "data.json", &data)); err != nil {
 			return nil, fmt.Errorf("reading the built-in bundle %s: %w", folder.Name(), err)
 		}
-		if s := (&System{Policy: strings.ReplaceAll(folder.Name(), "-", "_"), Hints: manifest.Metadata.Assent.Connection}); s.Hints != nil {
-			quorum := data.Apps[s.Policy].Config.Checks["quorum"]
-			s.votes, all = quorum != nil && quorum != false, append(all, s)
-			restart, _ := data.Apps[s.Policy].Config.Checks["restart"].(map[string]any)
-			s.holds = restart["final"] != nil
+		s := &System{Policy: strings.ReplaceAll(folder.Name(), "-", "_"), Hints: manifest.Metadata.Assent.Connection}
+		if s.Hints == nil {
+			continue
 		}
+		checks := data.Apps[s.Policy].Config.Checks
+		quorum := checks["quorum"]
+		s.hasQuorum = quorum != nil && quorum != false
+		restart, _ := checks["restart"].(map[string]any)
+		s.mayHoldPermanently = restart["final"] != nil
+		all = append(all, s)
 	}
 	for _, s := range all {
 		s.plain = len(s.Signs) == 0 && slices.ContainsFunc(all, func(o *System) bool { return o != s && o.sharesImage(s) })
@@ -63,7 +69,7 @@ func Shipped() (Systems, error) {
 	return all, nil
 }
 
-func decode(folder, file string, into any) error {
+func decodeBundleFile(folder, file string, into any) error {
 	text, err := fs.ReadFile(bundles.Files(), path.Join(folder, file))
 	if err != nil {
 		return err
@@ -75,7 +81,7 @@ func (s *System) sharesImage(other *System) bool {
 	return slices.ContainsFunc(s.Images, func(image string) bool { return slices.Contains(other.Images, image) })
 }
 
-// Named is nil for a policy that is none of them.
+// Named returns the system of a shipped policy, or nil.
 func (all Systems) Named(policy string) *System {
 	if at := slices.IndexFunc(all, func(s *System) bool { return s.Policy == policy }); at >= 0 {
 		return all[at]
@@ -83,12 +89,13 @@ func (all Systems) Named(policy string) *System {
 	return nil
 }
 
-// recognize is nil if no system fits, or several do: a wrong one is worse than none.
-func (all Systems) recognize(spec *corev1.PodSpec) *System {
-	fits := all.where(func(s *System) bool { return s.Runs(spec) && (len(s.Signs) == 0 || s.Shows(spec)) })
-	if signed := fits.where(func(s *System) bool { return !s.plain }); len(signed) > 0 {
+// recognizeSystem returns the system that a pod runs. It returns nil if none or several fit: a wrong one is worse than none.
+func (all Systems) recognizeSystem(spec *corev1.PodSpec) *System {
+	fits := all.filter(func(s *System) bool { return s.Runs(spec) && (len(s.Signs) == 0 || s.Shows(spec)) })
+	showsOtherBundle := func(s *System) bool { return len(fits) > 0 && s.sharesImage(fits[0]) && s.Shows(spec) }
+	if signed := fits.filter(func(s *System) bool { return !s.plain }); len(signed) > 0 {
 		fits = signed
-	} else if len(all.where(func(s *System) bool { return len(fits) > 0 && s.sharesImage(fits[0]) && s.Shows(spec) })) > 0 {
+	} else if slices.ContainsFunc(all, showsOtherBundle) {
 		return nil // it has the sign of a bundle that it does not fit, as Galera's arbitrator does
 	}
 	if len(fits) != 1 {
@@ -97,6 +104,6 @@ func (all Systems) recognize(spec *corev1.PodSpec) *System {
 	return fits[0]
 }
 
-func (all Systems) where(is func(*System) bool) Systems {
-	return slices.DeleteFunc(slices.Clone(all), func(s *System) bool { return !is(s) })
+func (all Systems) filter(keep func(*System) bool) Systems {
+	return slices.DeleteFunc(slices.Clone(all), func(s *System) bool { return !keep(s) })
 }

@@ -16,27 +16,31 @@ import (
 )
 
 var (
-	// changing labels would end the guard with the next upgrade.
-	changing = regexp.MustCompile(`(?i)version|chart|hash|revision|checksum|generation|^assent\.dev/`)
-	// ofOnePod are labels that follow a pod's role, state or place. All pods may have the same value today.
-	ofOnePod = regexp.MustCompile(`(?i)role|primary|master|leader|active|ready|stat(e|us)|index|ordinal|serial|node|zone|topology`)
-	// describing labels say what a workload is. They keep out the jobs and poolers that its owner may add later.
-	describing = regexp.MustCompile(`^app\.kubernetes\.io/(name|instance|component)$|^app(lication)?$|/(podRole|data|(component-|pod-)?type)$`)
+	// changingLabel matches labels that change in an upgrade, which would end the guard.
+	changingLabel = regexp.MustCompile(`(?i)version|chart|hash|revision|checksum|generation|^assent\.dev/`)
+	// perPodLabel matches labels that follow a pod's role, state or place. All pods may have the same value today.
+	perPodLabel = regexp.MustCompile(`(?i)role|primary|master|leader|active|ready|stat(e|us)|index|ordinal|serial|node|zone|topology`)
+	// describingLabel matches labels that say what a workload is. They keep out the jobs and poolers that its owner may add later.
+	describingLabel = regexp.MustCompile(`^app\.kubernetes\.io/(name|instance|component)$|^app(lication)?$|/(podRole|data|(component-|pod-)?type)$`)
 )
 
-// targets selects the group's sets or pods and no other, by as few labels as name the cluster. It is nil if no labels do.
-func (g *group) targets() *metav1.LabelSelector {
-	naming, common := map[string]string{}, map[string]string{}
+// findTargets returns a selector for the group's sets or pods and no others, with as few labels as identify the cluster. It returns nil if
+// there is none.
+func (g *group) findTargets() *metav1.LabelSelector {
+	naming := map[string]string{}
+	common := map[string]string{}
 	var differing []metav1.LabelSelectorRequirement
 	_, owner, _ := strings.Cut(cmp.Or(g.runBy(), kindBare+" "+g.members[0].Name), " ")
 	for _, key := range slices.Sorted(maps.Keys(g.members[0].Labels)) {
-		switch values := g.valuesOf(key); {
-		case changing.MatchString(key) || slices.Contains(values, ""):
-		case g.ofPods() && !describing.MatchString(key) && (ofOnePod.MatchString(key) || values[0] != owner && g.hasPod(values[0])):
+		values := g.valuesOf(key)
+		switch {
+		case changingLabel.MatchString(key) || slices.Contains(values, ""):
+		case g.isPodGroup() && g.isPerPodLabel(key, values[0], owner):
 		case len(values) > 1:
 			differing = append(differing, metav1.LabelSelectorRequirement{Key: key, Operator: metav1.LabelSelectorOpIn, Values: values})
-		case values[0] == owner || describing.MatchString(key):
-			naming[key], common[key] = values[0], values[0]
+		case values[0] == owner || describingLabel.MatchString(key):
+			naming[key] = values[0]
+			common[key] = values[0]
 		default:
 			common[key] = values[0]
 		}
@@ -45,30 +49,50 @@ func (g *group) targets() *metav1.LabelSelector {
 	// Users can override the recommended labels, but not an operator's own.
 	own := maps.Clone(naming)
 	maps.DeleteFunc(own, func(key, _ string) bool { return strings.HasPrefix(key, "app.kubernetes.io/") })
-	if g.ofPods() && len(own) > 1 && slices.Contains(slices.Collect(maps.Values(own)), owner) {
+	if g.isPodGroup() && len(own) > 1 && slices.Contains(slices.Collect(maps.Values(own)), owner) {
 		tries = slices.Insert(tries, 0, &metav1.LabelSelector{MatchLabels: own})
 	}
 	for i := range differing {
 		tries = append(tries, &metav1.LabelSelector{MatchLabels: naming, MatchExpressions: differing[i : i+1]})
 	}
 	for _, try := range tries {
-		if len(try.MatchLabels)+len(try.MatchExpressions) > 0 && !g.selectsStranger(try) {
+		if len(try.MatchLabels)+len(try.MatchExpressions) > 0 && !g.selectsOthers(try) {
 			return try
 		}
 	}
 	return nil
 }
 
-// selectsStranger counts any StatefulSet against a group of pods: targets that match one select no pods.
-func (g *group) selectsStranger(targets *metav1.LabelSelector) bool {
-	selector, err := metav1.LabelSelectorAsSelector(targets)
-	set := func(s appsv1.StatefulSet) bool {
-		return !g.has(s.Name) && (selector.Matches(labels.Set(s.Labels)) || g.ofPods() && selector.Matches(labels.Set(s.Spec.Template.Labels)))
+// isPerPodLabel reports whether a label may differ between the group's pods later: it follows a role or a place, or names one pod.
+func (g *group) isPerPodLabel(key, value, owner string) bool {
+	if describingLabel.MatchString(key) {
+		return false
 	}
-	pod := func(p corev1.Pod) bool {
+	namesPod := value != owner && g.hasPod(value)
+	return perPodLabel.MatchString(key) || namesPod
+}
+
+// selectsOthers reports whether the targets select a set or a pod outside the group. For a group of pods any StatefulSet counts, since targets
+// that match one select no pods.
+func (g *group) selectsOthers(targets *metav1.LabelSelector) bool {
+	selector, err := metav1.LabelSelectorAsSelector(targets)
+	if err != nil {
+		return true
+	}
+	selectsOtherSet := func(s appsv1.StatefulSet) bool {
+		if g.hasMember(s.Name) {
+			return false
+		}
+		selectsItsPods := g.isPodGroup() && selector.Matches(labels.Set(s.Spec.Template.Labels))
+		return selector.Matches(labels.Set(s.Labels)) || selectsItsPods
+	}
+	selectsOtherPod := func(p corev1.Pod) bool {
 		return selector.Matches(labels.Set(p.Labels)) && !g.hasPod(p.Name) && (!statefulpod.Terminal(&p) || isOwnedBy(&p, "Job"))
 	}
-	return err != nil || slices.ContainsFunc(g.Sets, set) || g.ofPods() && slices.ContainsFunc(g.Pods, pod)
+	if slices.ContainsFunc(g.Sets, selectsOtherSet) {
+		return true
+	}
+	return g.isPodGroup() && slices.ContainsFunc(g.Pods, selectsOtherPod)
 }
 
 func (g *group) hasPod(name string) bool {
@@ -77,6 +101,7 @@ func (g *group) hasPod(name string) bool {
 	})
 }
 
+// valuesOf returns the distinct values that the members have for a label, sorted.
 func (g *group) valuesOf(label string) (values []string) {
 	for _, m := range g.members {
 		values = append(values, m.Labels[label])

@@ -6,25 +6,27 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// toTrial makes a plan hold nothing. It differs from the plan only in its Policy's mode, so the switch to Enforce gives what guard
+// planTrial changes a plan so that its Policy has mode Observe. Nothing else differs, so a switch to Enforce gives what the guard command
 // would have written. A trial never ends a guard.
-func (g *group) toTrial(p *Plan) {
-	now := g.state()
+func (g *group) planTrial(p *Plan) {
+	now := g.currentState()
 	own := g.policyNamed(p.Policy)
 	observes := func(p *v1alpha1.Policy) bool { return p != nil && p.Spec.Mode == v1alpha1.PolicyObserve }
-	switch guarded := len(now.policies) > 1 || len(now.policies) == 1 && !observes(now.own); {
+	guarded := len(now.policies) > 1 || (len(now.policies) == 1 && !observes(now.own))
+	switch {
 	case p.Problem != "":
 	case guarded:
-		p.Problem, p.Instead = "it is guarded already, and --observe would end that; to want that, give its Policy mode: Observe, or run guard --off first", ""
+		p.Problem = "it is guarded already, and --observe would end that; to want that, give its Policy mode: Observe, or run guard --off first"
+		p.Instead = ""
 	case observes(own):
 	case own != nil:
 		p.Problem = fmt.Sprintf("Policy %s has mode Enforce, and may guard other sets; copy it under another name with mode: Observe", own.Name)
 	default:
 		if p.Create == nil && g.runBy() != "" {
-			g.byTargets(p)
+			g.planWithTargets(p)
 			p.Label = false
 		} else if p.Create == nil {
-			p.Create = g.policy(p.Policy)
+			p.Create = g.newPolicy(p.Policy)
 			p.Policy = p.Create.Name
 		}
 		if p.Create != nil {
@@ -33,8 +35,8 @@ func (g *group) toTrial(p *Plan) {
 	}
 }
 
-// Trial is the sentence for a plan whose new Policy holds nothing; empty for any other plan.
-func (a *Application) Trial(kubectl func(namespace string, args ...string) string) string {
+// TrialNote returns a note with the next commands if the plan's new Policy has mode Observe, and otherwise "".
+func (a *Application) TrialNote(kubectl func(namespace string, args ...string) string) string {
 	p := a.Plan.Create
 	if p == nil || p.Spec.Mode != v1alpha1.PolicyObserve {
 		return ""

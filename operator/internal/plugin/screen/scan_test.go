@@ -10,8 +10,8 @@ import (
 )
 
 func TestScan(t *testing.T) {
-	application := func(name string, replicas int, sight scan.Sight) scan.Application {
-		return scan.Application{Namespace: "shop", Name: name, Sets: []scan.Set{{Name: name, Replicas: replicas}}, Sight: sight, Command: "guard " + name}
+	application := func(name string, replicas int, sight scan.Visibility) scan.Application {
+		return scan.Application{Namespace: "shop", Name: name, Sets: []scan.Set{{Name: name, Replicas: replicas}}, Visibility: sight, Command: "guard " + name}
 	}
 	t.Run("single pods share a line", func(t *testing.T) {
 		r := &scan.Report{}

@@ -15,46 +15,46 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// How much is listed before the rest is summed up.
+// Limits of the lists in a status, and the width of its progress bar.
 const (
 	maxAlike = 5
 	maxRows  = 8
 	barWidth = 24
 )
 
-// Status is a tree for each set that is shown in full, and a table of the others.
+// Status renders a tree for each set that is shown in full, and a table of the others.
 func Status(s *report.Status, style Style) string {
 	p := &page{Style: style}
-	p.suspension(s.Suspended)
-	rows := [][]span{heading("SET", "KIND", "POLICY", "AVAILABLE", "STATE", "SINCE", "DRAINABLE", "WAITING FOR")}
+	p.writeSuspension(s.Suspended)
+	rows := [][]span{headingRow("SET", "KIND", "POLICY", "AVAILABLE", "STATE", "SINCE", "DRAINABLE", "WAITING FOR")}
 	for i := range s.Sets {
 		set := &s.Sets[i]
 		if s.InFull(i) {
-			p.paragraph()
-			p.set(set)
+			p.startParagraph()
+			p.writeSetTree(set)
 			continue
 		}
 		rows = append(rows, []span{
-			text("%s/%s", set.Namespace, set.Name), {text: kindOf(set)}, {text: policyOf(set)}, text("%d/%d", set.Available, set.Wanted),
-			state(set.State), {text: p.age(set.Since)}, drainableCell(set),
+			plainSpan("%s/%s", set.Namespace, set.Name), {text: kindOf(set)}, {text: policyOf(set)}, plainSpan("%d/%d", set.Available, set.Wanted),
+			stateSpan(set.State), {text: p.formatAge(set.Since)}, drainableCell(set),
 			{text: cmp.Or(set.WaitingFor, vetoLine(set), drainableLine(set), wouldHoldLine(set.WouldHold))},
 		})
 	}
 	if len(rows) > 1 {
-		p.paragraph()
-		for _, line := range aligned(rows) {
-			p.line(line...)
+		p.startParagraph()
+		for _, line := range alignColumns(rows) {
+			p.writeLine(line...)
 		}
 	}
 	for _, u := range s.Unguarded {
-		p.paragraph()
-		p.line(span{u.Namespace + "/" + u.Name, bold}, text("  StatefulSet  "), state("NotGuarded"))
-		p.line(span{"why: ", faint}, span{text: u.Why})
+		p.startParagraph()
+		p.writeLine(span{u.Namespace + "/" + u.Name, bold}, plainSpan("  StatefulSet  "), stateSpan("NotGuarded"))
+		p.writeLine(span{"why: ", faint}, span{text: u.Why})
 	}
 	if p.Len() == 0 {
-		p.line(text("No sets here. Try -n or -A, or guard a StatefulSet: kubectl assent guard NAME --policy default"))
+		p.writeLine(plainSpan("No sets here. Try -n or -A, or guard a StatefulSet: kubectl assent guard NAME --policy default"))
 	}
-	p.lacks(s.Lacks)
+	p.writeMissing(s.Lacks)
 	return p.String()
 }
 
@@ -69,7 +69,7 @@ func policyOf(s *report.Set) string {
 	if len(s.Holds) == 0 {
 		return s.Policy
 	}
-	return s.Policy + " (holds only " + snapshot.InWords(s.Holds) + ")"
+	return s.Policy + " (holds only " + snapshot.JoinSteps(s.Holds) + ")"
 }
 
 func vetoLine(s *report.Set) string {
@@ -106,160 +106,185 @@ func drainableLine(s *report.Set) string {
 	return "a drain would wait: " + s.Drainable.Text()
 }
 
-func (p *page) paragraph() {
+// startParagraph writes an empty line, unless the page is empty.
+func (p *page) startParagraph() {
 	if p.Len() > 0 {
-		p.line()
+		p.writeLine()
 	}
 }
 
-func (p *page) set(s *report.Set) {
+func (p *page) writeSetTree(s *report.Set) {
 	about := kindOf(s) + ", policy " + policyOf(s)
 	if s.Application != s.Name {
 		about += ", application " + s.Application
 	}
-	p.line(span{s.Namespace + "/" + s.Name, bold}, text("  %s  ", about), state(s.State), text("%s, %s", p.since(s.Since), counts(s)))
+	p.writeLine(span{s.Namespace + "/" + s.Name, bold}, plainSpan("  %s  ", about), stateSpan(s.State), plainSpan("%s, %s", p.formatSince(s.Since), describePodCounts(s)))
 	stem := span{"│  ", faint}
-	told := slices.ContainsFunc(s.Pods, func(pod report.Pod) bool { return pod.Message != "" && strings.HasSuffix(s.WaitingFor, pod.Message) })
+	waitIsShown := slices.ContainsFunc(s.Pods, func(pod report.Pod) bool {
+		return pod.Message != "" && strings.HasSuffix(s.WaitingFor, pod.Message)
+	})
 	if c := s.Cause; c != nil {
-		p.prose(stem, stem.text, span{"cause: " + causeLine(c, "set/"+s.Name), bold})
+		p.writeWrapped(stem, stem.text, span{"cause: " + causeLine(c, "set/"+s.Name), bold})
 		brief, _, _ := strings.Cut(s.WaitingFor, "; see kubectl")
-		told = told || strings.HasPrefix(c.Message, brief)
+		waitIsShown = waitIsShown || strings.HasPrefix(c.Message, brief)
 	}
-	if s.WaitingFor != "" && !told {
-		p.prose(stem, stem.text, span{text: s.WaitingFor})
+	if s.WaitingFor != "" && !waitIsShown {
+		p.writeWrapped(stem, stem.text, span{text: s.WaitingFor})
 	}
 	if s.Veto != nil {
-		p.prose(stem, stem.text, span{vetoLine(s), yellow})
+		p.writeWrapped(stem, stem.text, span{vetoLine(s), yellow})
 	}
 	if drainableLine(s) != "" {
-		p.prose(stem, stem.text, span{drainableLine(s), yellow})
+		p.writeWrapped(stem, stem.text, span{drainableLine(s), yellow})
 	}
 	if s.Paused != "" && s.State != "Paused" {
-		p.line(stem, span{"paused: " + string(s.Paused), yellow})
+		p.writeLine(stem, span{"paused: " + string(s.Paused), yellow})
 	}
 	if o := s.Override; o != nil {
 		what := strings.Join(o.Checks, ", ") + o.Force
-		p.prose(stem, stem.text, span{fmt.Sprintf("override of %s by %s until %s: %s", what, o.By, o.Until.UTC().Format("15:04 MST"), o.Reason), red})
+		p.writeWrapped(stem, stem.text, span{fmt.Sprintf("override of %s by %s until %s: %s", what, o.By, o.Until.UTC().Format("15:04 MST"), o.Reason), red})
 	}
 	if s.Progress != nil {
-		p.line(append([]span{stem}, bar(s.Progress)...)...)
+		p.writeLine(append([]span{stem}, progressBar(s.Progress)...)...)
 	}
-	p.wouldHold(s.WouldHold)
-	p.branches(s)
+	p.writeWouldHold(s.WouldHold)
+	p.writeBranches(s)
 	if s.Unheld {
-		p.line(span{"└─ ", faint}, text("Kubernetes alone updates, scales in and evicts its pods"))
+		p.writeLine(span{"└─ ", faint}, plainSpan("Kubernetes alone updates, scales in and evicts its pods"))
 	} else {
-		p.pods(s.Policy, s.Pods)
+		p.writePods(s.Policy, s.Pods)
 	}
 	if s.Why != "" {
-		p.line(span{"why: ", faint}, span{text: s.Why})
+		p.writeLine(span{"why: ", faint}, span{text: s.Why})
 	}
 }
 
-func counts(s *report.Set) string {
+func describePodCounts(s *report.Set) string {
 	if s.Leaving > 0 {
 		return fmt.Sprintf("%d of %d wanted pods available, %d more to be removed", s.Available, s.Wanted, s.Leaving)
 	}
 	return fmt.Sprintf("%d of %d available", s.Available, s.Wanted)
 }
 
-func bar(progress *report.Progress) []span {
-	full, left := barWidth*progress.Done/max(progress.Total, 1), "no estimate"
+func progressBar(progress *report.Progress) []span {
+	full := barWidth * progress.Done / max(progress.Total, 1)
+	left := "no estimate"
 	if progress.SecondsLeft != nil {
 		left = "about " + duration.HumanDuration(time.Duration(*progress.SecondsLeft)*time.Second) + " left"
 	}
 	return []span{
 		{strings.Repeat("█", full), green}, {strings.Repeat("░", barWidth-full), faint},
-		text("  %d of %s, %s", progress.Done, count(progress.Total, "step"), left),
+		plainSpan("  %d of %s, %s", progress.Done, countOf(progress.Total, "step"), left),
 	}
 }
 
-func (p *page) branches(s *report.Set) {
+// writeBranches writes the set's revisions, canaries and Operations.
+func (p *page) writeBranches(s *report.Set) {
 	var revisions, canaries, operations [][]span
 	for _, r := range s.Revisions {
-		revisions = append(revisions, []span{{text: r.Name}, {text: map[bool]string{true: "wanted", false: "old"}[r.Wanted]}, {text: count(r.Pods, "pod")}})
+		status := "old"
+		if r.Wanted {
+			status = "wanted"
+		}
+		revisions = append(revisions, []span{{text: r.Name}, {text: status}, {text: countOf(r.Pods, "pod")}})
 	}
 	for _, c := range s.Canaries {
-		canaries = append(canaries, []span{{text: c.Name}, {text: c.Revision}, text("on %s", c.Indices), text("%d of %d available", c.Available, c.Wanted)})
+		canaries = append(canaries, []span{{text: c.Name}, {text: c.Revision}, plainSpan("on %s", c.Indices), plainSpan("%d of %d available", c.Available, c.Wanted)})
 	}
 	for _, o := range s.Operations {
 		operations = append(operations, []span{
-			{text: o.Name}, {text: typeAndCause(o.Type, o.Cause, o.Node)}, {text: o.Progress}, state(o.State), {text: o.Reason}, {text: p.age(o.Since)},
+			{text: o.Name}, {text: typeAndCause(o.Type, o.Cause, o.Node)}, {text: o.Progress}, stateSpan(o.State), {text: o.Reason}, {text: p.formatAge(o.Since)},
 		})
 	}
-	p.branch("revisions", revisions)
-	p.branch("canaries", canaries)
-	p.branch("operations", operations)
+	p.writeBranch("revisions", revisions)
+	p.writeBranch("canaries", canaries)
+	p.writeBranch("operations", operations)
 }
 
-func (p *page) branch(name string, rows [][]span) {
+// writeBranch writes a named branch of the tree with its aligned rows, or nothing if it has none.
+func (p *page) writeBranch(name string, rows [][]span) {
 	if len(rows) == 0 {
 		return
 	}
-	p.line(span{"├─ ", faint}, span{text: name})
+	p.writeLine(span{"├─ ", faint}, span{text: name})
 	shown := rows
 	if p.Limit > 0 {
 		shown = rows[:min(len(rows), maxRows)]
 	}
-	lines := aligned(append([][]span{make([]span, len(rows[0]))}, shown...))[1:]
+	emptyHeading := make([]span, len(rows[0]))
+	lines := alignColumns(append([][]span{emptyHeading}, shown...))[1:]
 	if more := len(rows) - len(shown); more > 0 {
-		lines = append(lines, []span{text("%d more", more)})
+		lines = append(lines, []span{plainSpan("%d more", more)})
 	}
 	for i, line := range lines {
-		p.line(append([]span{{"│  " + twig(i == len(lines)-1), faint}}, line...)...)
+		p.writeLine(append([]span{{"│  " + treeConnector(i == len(lines)-1), faint}}, line...)...)
 	}
 }
 
-func twig(last bool) string { return map[bool]string{false: "├─ ", true: "└─ "}[last] }
+func treeConnector(last bool) string {
+	if last {
+		return "└─ "
+	}
+	return "├─ "
+}
 
-func (p *page) pods(policy string, all []report.Pod) {
+// writePods writes the table of pods. It omits a pod's message if the previous pod has the same one.
+func (p *page) writePods(policy string, all []report.Pod) {
 	if len(all) == 0 {
-		p.line(span{"└─ ", faint}, text("no pods"))
+		p.writeLine(span{"└─ ", faint}, plainSpan("no pods"))
 		return
 	}
-	shown, rest := some(all, p.Limit, func(pod report.Pod) string { return strings.TrimSpace(pod.State + " " + pod.Reason) })
-	rows := [][]span{append([]span{{text: "pods"}}, heading("STATE", "ROLE", "ZONE", "VERDICT", "REASON", "SINCE", "NODE", "REVISION", "OPERATION")...)}
+	shown, summary := limitList(all, p.Limit, func(pod report.Pod) string { return strings.TrimSpace(pod.State + " " + pod.Reason) })
+	rows := [][]span{append([]span{{text: "pods"}}, headingRow("STATE", "ROLE", "ZONE", "VERDICT", "REASON", "SINCE", "NODE", "REVISION", "OPERATION")...)}
 	for i, pod := range shown {
 		row := []span{
-			{text: twig(i == len(shown)-1 && rest == "") + pod.Name}, state(pod.State), {text: roleName(policy, pod.Role)}, {text: pod.Zone}, state(pod.Verdict),
-			{text: pod.Reason}, {text: p.age(pod.Since)}, {}, {}, {},
+			{text: treeConnector(i == len(shown)-1 && summary == "") + pod.Name}, stateSpan(pod.State), {text: roleName(policy, pod.Role)}, {text: pod.Zone}, stateSpan(pod.Verdict),
+			{text: pod.Reason}, {text: p.formatAge(pod.Since)}, {}, {}, {},
 		}
 		if p.Wide {
 			copy(row[len(row)-3:], []span{{text: pod.Node}, {text: pod.Revision}, {text: pod.Operation}})
 		}
 		rows = append(rows, row)
 	}
-	lines := aligned(rows)
-	p.line(append([]span{{"└─ ", faint}}, lines[0]...)...)
-	var before report.Pod
+	lines := alignColumns(rows)
+	p.writeLine(append([]span{{"└─ ", faint}}, lines[0]...)...)
+	var previous report.Pod
 	for i, pod := range shown {
-		p.line(append([]span{text("   ")}, lines[i+1]...)...)
-		under := map[bool]string{false: "   │    ", true: "        "}[i == len(shown)-1 && rest == ""]
-		if pod.Message != "" && pod.Message != before.Message {
-			p.prose(span{text: under}, under, span{text: pod.Message})
+		p.writeLine(append([]span{plainSpan("   ")}, lines[i+1]...)...)
+		indent := "   │    "
+		if i == len(shown)-1 && summary == "" {
+			indent = "        "
 		}
-		if pod.EndsWhen != "" && pod.EndsWhen != before.EndsWhen {
-			p.prose(span{text: under}, under, span{"ends when " + pod.EndsWhen, faint})
+		if pod.Message != "" && pod.Message != previous.Message {
+			p.writeWrapped(span{text: indent}, indent, span{text: pod.Message})
 		}
-		before = pod
+		if pod.EndsWhen != "" && pod.EndsWhen != previous.EndsWhen {
+			p.writeWrapped(span{text: indent}, indent, span{"ends when " + pod.EndsWhen, faint})
+		}
+		previous = pod
 	}
-	if rest != "" {
-		p.prose(text("   └─ "), "      ", span{text: rest})
+	if summary != "" {
+		p.writeWrapped(plainSpan("   └─ "), "      ", span{text: summary})
 	}
 }
 
-// some keeps a list within the limit. Of a longer one it keeps the first few of each kind, and sums the rest up.
-func some[T any](all []T, limit int, sortOf func(T) string) (shown []T, rest string) {
+// limitList returns at most limit items, and a summary of the others. Of a longer list it keeps the first few of each kind.
+func limitList[T any](all []T, limit int, groupOf func(T) string) (shown []T, summary string) {
 	if limit == 0 || len(all) <= limit {
 		return all, ""
 	}
 	var kinds []string
-	taken, left := map[string]int{}, map[string]int{}
+	taken := map[string]int{}
+	left := map[string]int{}
 	for _, item := range all {
-		kind := sortOf(item)
+		kind := groupOf(item)
 		if taken[kind] < maxAlike && len(shown) < limit {
-			shown, taken[kind] = append(shown, item), taken[kind]+1
-		} else if left[kind]++; left[kind] == 1 {
+			shown = append(shown, item)
+			taken[kind]++
+			continue
+		}
+		left[kind]++
+		if left[kind] == 1 {
 			kinds = append(kinds, kind)
 		}
 	}

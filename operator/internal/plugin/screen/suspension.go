@@ -2,10 +2,10 @@ package screen
 
 import "assent.dev/assent/operator/internal/plan/guard"
 
-// suspension comes before all else in a report.
-func (p *page) suspension(suspended bool) {
+// writeSuspension writes the banner that starts a report while Assent is suspended.
+func (p *page) writeSuspension(suspended bool) {
 	if suspended {
-		p.line(span{guard.SuspendedText + ".", red})
-		p.line(text("A cluster admin ends that with: kubectl assent resume"))
+		p.writeLine(span{guard.SuspendedText + ".", red})
+		p.writeLine(plainSpan("A cluster admin ends that with: kubectl assent resume"))
 	}
 }

@@ -14,20 +14,22 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 )
 
-// goEscape is such as \x1b.
+// goEscape returns a character as Go escapes it, such as \x1b.
 func goEscape(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") }
 
-// clean is the text on one line, with escapes for what is not printable.
-func clean(text string) string { return strings.ReplaceAll(escaped(text, goEscape), "\n", `\n`) }
+// escapeLine returns the text on one line, with unprintable characters escaped.
+func escapeLine(text string) string {
+	return strings.ReplaceAll(escapeUnprintable(text, goEscape), "\n", `\n`)
+}
 
-// Cleaned is a writer for messages that may quote the cluster. Only line breaks pass.
-func Cleaned(w io.Writer) io.Writer { return cleaned{w} }
+// Cleaned returns a writer for messages that may quote the cluster. It escapes all control characters except line breaks.
+func Cleaned(w io.Writer) io.Writer { return escapingWriter{w} }
 
-type cleaned struct{ to io.Writer }
+type escapingWriter struct{ to io.Writer }
 
-// Write takes whole characters.
-func (c cleaned) Write(p []byte) (int, error) {
-	_, err := io.WriteString(c.to, escaped(strings.ReplaceAll(string(p), "\t", "  "), goEscape))
+// Write escapes p and writes it. p must not end within a character.
+func (c escapingWriter) Write(p []byte) (int, error) {
+	_, err := io.WriteString(c.to, escapeUnprintable(strings.ReplaceAll(string(p), "\t", "  "), goEscape))
 	return len(p), err
 }
 
@@ -72,51 +74,58 @@ type span struct {
 	color color
 }
 
-func text(format string, args ...any) span { return span{fmt.Sprintf(format, args...), plain} }
+func plainSpan(format string, args ...any) span { return span{fmt.Sprintf(format, args...), plain} }
 
-func state(word string) span { return span{word, colorOf(word)} }
+// stateSpan returns a state or a verdict in its color.
+func stateSpan(word string) span { return span{word, colorOf(word)} }
 
-func (s span) width() int { return utf8.RuneCountInString(clean(s.text)) }
+func (s span) width() int { return utf8.RuneCountInString(escapeLine(s.text)) }
 
+// page collects the text of one report.
 type page struct {
 	Style
 	strings.Builder
 }
 
-func (p *page) line(spans ...span) {
+func (p *page) writeLine(spans ...span) {
 	var line strings.Builder
 	for _, s := range spans {
 		if p.Color && s.color != plain && s.text != "" {
-			line.WriteString("\x1b[" + string(s.color) + "m" + clean(s.text) + "\x1b[0m")
+			line.WriteString("\x1b[" + string(s.color) + "m" + escapeLine(s.text) + "\x1b[0m")
 		} else {
-			line.WriteString(clean(s.text))
+			line.WriteString(escapeLine(s.text))
 		}
 	}
 	p.WriteString(strings.TrimRight(line.String(), " ") + "\n")
 }
 
-// prose prints a sentence after first. Further lines begin with next.
-func (p *page) prose(first span, next string, s span) {
+// writeWrapped writes a sentence after first, and wraps it at the page's width. Further lines begin with next.
+func (p *page) writeWrapped(first span, next string, s span) {
 	const narrowest = 30
-	room, line := max(p.Width-first.width(), narrowest), span{color: s.color}
+	room := max(p.Width-first.width(), narrowest)
+	line := span{color: s.color}
 	for word := range strings.FieldsSeq(s.text) {
 		longer := span{strings.TrimPrefix(line.text+" "+word, " "), s.color}
 		if p.Width > 0 && line.text != "" && longer.width() > room {
-			p.line(first, line)
-			first, longer.text = span{next, first.color}, word
+			p.writeLine(first, line)
+			first = span{next, first.color}
+			longer.text = word
 		}
 		line = longer
 	}
-	p.line(first, line)
+	p.writeLine(first, line)
 }
 
-// aligned pads the cells to their columns. A column that has only a heading is left out; an empty cell of another is a dash.
-func aligned(rows [][]span) [][]span {
+// alignColumns pads the cells to the width of their columns. It omits a column that has only a heading, and shows other empty cells as a dash.
+func alignColumns(rows [][]span) [][]span {
 	lines := make([][]span, len(rows))
 	for c := range rows[0] {
 		width, used := 0, false
 		for r, row := range rows {
-			width, used = max(width, row[c].width()), used || r > 0 && row[c].text != ""
+			width = max(width, row[c].width())
+			if r > 0 && row[c].text != "" {
+				used = true
+			}
 		}
 		if !used {
 			continue
@@ -132,7 +141,7 @@ func aligned(rows [][]span) [][]span {
 	return lines
 }
 
-func heading(names ...string) []span {
+func headingRow(names ...string) []span {
 	var row []span
 	for _, name := range names {
 		row = append(row, span{name, faint})
@@ -140,41 +149,43 @@ func heading(names ...string) []span {
 	return row
 }
 
-func (p *page) age(t *metav1.Time) string {
+func (p *page) formatAge(t *metav1.Time) string {
 	if t.IsZero() {
 		return ""
 	}
 	return duration.HumanDuration(max(0, p.Now.Sub(t.Time)))
 }
 
-// since is such as " for 40s"; empty when the time is not known.
-func (p *page) since(t *metav1.Time) string {
+// formatSince returns a text such as " for 40s", or "" if the time is not known.
+func (p *page) formatSince(t *metav1.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	return " for " + p.age(t)
+	return " for " + p.formatAge(t)
 }
 
-func (p *page) lacks(lines []string) {
+// writeMissing lists the information that could not be read.
+func (p *page) writeMissing(lines []string) {
 	if len(lines) > 0 {
-		p.line()
+		p.writeLine()
 	}
 	for _, l := range lines {
-		p.prose(span{"Could not get ", yellow}, "  ", span{text: l})
+		p.writeWrapped(span{"Could not get ", yellow}, "  ", span{text: l})
 	}
 }
 
-func count(n int, thing string) string {
+// countOf returns a text such as "1 pod" or "2 pods".
+func countOf(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing
 	}
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// shortened cuts a text to so many characters.
-func shortened(s string, most int) string {
-	if runes := []rune(s); len(runes) > most {
-		return string(runes[:most]) + "..."
+// truncate cuts a text to maxLength characters, and then appends "...".
+func truncate(s string, maxLength int) string {
+	if runes := []rune(s); len(runes) > maxLength {
+		return string(runes[:maxLength]) + "..."
 	}
 	return s
 }

@@ -25,37 +25,39 @@ const (
 
 const labelWidth = 13
 
-// Why is a paragraph for the gravest cause, and a line for each other one. With Wide, each has a paragraph with all its reasons.
+// Why renders a paragraph for the most severe cause, and a line for each other one. With Wide, each has a paragraph with all its reasons.
 func Why(w *report.Why, style Style) string {
 	p := &page{Style: style}
-	p.suspension(w.Suspended)
+	p.writeSuspension(w.Suspended)
 	if w.Note != "" {
-		p.prose(span{w.Subject + " ", bold}, "", span{text: w.Note})
+		p.writeWrapped(span{w.Subject + " ", bold}, "", span{text: w.Note})
 	}
 	more := w.More
 	for i := range w.Causes {
-		switch c := &w.Causes[i]; {
+		c := &w.Causes[i]
+		switch {
 		case i == 0 || p.Wide:
-			p.paragraph()
-			p.cause(p.fitting(c))
+			p.startParagraph()
+			p.writeCause(p.fitToScreen(c))
 		case i <= maxOthers:
-			p.labeled(first(i-1, "Also"), shortened(c.Subject+in(c)+": "+causeLine(c.Root, c.Subject), longestLine/2))
+			p.writeLabeled(labelIfFirst(i-1, "Also"), truncate(c.Subject+inNamespace(c)+": "+causeLine(c.Root, c.Subject), longestLine/2))
 		default:
 			more += 1 + len(c.Alike)
 		}
 	}
 	if more > 0 {
-		p.labeled("", count(more, "more pod")+" with other causes; see -o wide, or kubectl assent status")
+		p.writeLabeled("", countOf(more, "more pod")+" with other causes; see -o wide, or kubectl assent status")
 	}
-	p.lacks(w.Lacks)
+	p.writeMissing(w.Lacks)
 	return p.String()
 }
 
 // A terminal's usual size.
 const screenRows, screenColumns = 24, 100
 
-// fitting returns the cause without its details, its facts and its further repairs, as far as it would not fit a screen otherwise.
-func (p *page) fitting(c *report.Cause) *report.Cause {
+// fitToScreen returns a cause that is short enough for one screen. As far as needed, it drops the details, then the facts, then further
+// repairs.
+func (p *page) fitToScreen(c *report.Cause) *report.Cause {
 	if p.Wide || p.rowsOf(c) <= screenRows {
 		return c
 	}
@@ -82,128 +84,132 @@ func withOneRepair(ways []cause.Way) (kept []cause.Way) {
 	return kept
 }
 
+// rowsOf returns how many rows of a usual terminal the cause takes.
 func (p *page) rowsOf(c *report.Cause) (rows int) {
-	trial := &page{Style: p.Style}
-	trial.Color = false
-	trial.cause(c)
-	for line := range strings.Lines(trial.String()) {
+	scratch := &page{Style: p.Style}
+	scratch.Color = false
+	scratch.writeCause(c)
+	for line := range strings.Lines(scratch.String()) {
 		rows += 1 + max(0, len(line)-2)/screenColumns
 	}
 	return rows
 }
 
-// causeLine leaves the subject out where it is the one that is spoken of.
-func causeLine(c *v1alpha1.RootCause, spokenOf string) string {
+// causeLine returns the root cause's subject, code and message. It omits the subject if that equals shownSubject.
+func causeLine(c *v1alpha1.RootCause, shownSubject string) string {
 	line := strings.Trim(c.Code+": "+c.Message, ": ")
-	if c.Subject != spokenOf {
+	if c.Subject != shownSubject {
 		line = c.Subject + ": " + line
 	}
 	return line
 }
 
-func in(c *report.Cause) string {
+func inNamespace(c *report.Cause) string {
 	if c.Namespace == "" {
 		return ""
 	}
 	return " in " + c.Namespace
 }
 
-// short cuts what comes from outside and has no bound.
-func (p *page) short(sentence string) string {
+// truncateUnlessWide shortens a text from the cluster, whose length has no limit.
+func (p *page) truncateUnlessWide(sentence string) string {
 	if p.Wide {
 		return sentence
 	}
-	return shortened(sentence, longestLine)
+	return truncate(sentence, longestLine)
 }
 
-func label(name string) span { return span{fmt.Sprintf("  %-*s", labelWidth-2, name), faint} }
+func labelSpan(name string) span { return span{fmt.Sprintf("  %-*s", labelWidth-2, name), faint} }
 
-func (p *page) labeled(name, sentence string) {
+// writeLabeled writes a label and a wrapped sentence, or nothing if the sentence is empty.
+func (p *page) writeLabeled(name, sentence string) {
 	if sentence != "" {
-		p.prose(label(name), label("").text, span{text: sentence})
+		p.writeWrapped(labelSpan(name), labelSpan("").text, span{text: sentence})
 	}
 }
 
-func (p *page) cause(c *report.Cause) {
-	p.line(span{c.Subject, bold}, text("%s: ", in(c)), state(c.State), span{text: p.since(c.Since)})
-	p.prose(label("Cause"), label("").text, span{causeLine(c.Root, c.Subject), bold})
+func (p *page) writeCause(c *report.Cause) {
+	p.writeLine(span{c.Subject, bold}, plainSpan("%s: ", inNamespace(c)), stateSpan(c.State), span{text: p.formatSince(c.Since)})
+	p.writeWrapped(labelSpan("Cause"), labelSpan("").text, span{causeLine(c.Root, c.Subject), bold})
 	if c.Rule != nil {
-		p.rule(*c.Rule)
+		p.writeRule(*c.Rule)
 	}
 	for i, warning := range c.Warnings {
-		p.labeled(first(i, "Kubernetes"), p.short(warning))
+		p.writeLabeled(labelIfFirst(i, "Kubernetes"), p.truncateUnlessWide(warning))
 	}
 	for i, call := range c.Calls {
-		p.labeled(first(i, "Action"), call)
+		p.writeLabeled(labelIfFirst(i, "Action"), call)
 	}
-	p.heldUp(c)
-	p.labeled("Ends when", c.EndsWhen)
+	p.writeBlockedStep(c)
+	p.writeLabeled("Ends when", c.EndsWhen)
 	for i, way := range c.WaysOut {
-		p.labeled(first(i, "Way out"), way.Does+":")
-		p.line(label(""), text("  "), span{way.Command, cyan})
+		p.writeLabeled(labelIfFirst(i, "Way out"), way.Does+":")
+		p.writeLine(labelSpan(""), plainSpan("  "), span{way.Command, cyan})
 		if way.Risk != "" {
-			p.prose(text("%s  ", label("").text), label("").text+"  ", span{"risk: " + way.Risk, red})
+			p.writeWrapped(plainSpan("%s  ", labelSpan("").text), labelSpan("").text+"  ", span{"risk: " + way.Risk, red})
 		}
 	}
-	p.labeled("Ask", c.Ask)
+	p.writeLabeled("Ask", c.Ask)
 	for i, w := range c.Withheld {
-		p.labeled(first(i+len(c.Ask), "Ask"), "someone who may "+w.Needs+": "+w.Does)
+		p.writeLabeled(labelIfFirst(i+len(c.Ask), "Ask"), "someone who may "+w.Needs+": "+w.Does)
 	}
 	for i, way := range c.Details {
-		p.line(label(first(i, "Details")), span{way.Command, cyan})
+		p.writeLine(labelSpan(labelIfFirst(i, "Details")), span{way.Command, cyan})
 	}
 }
 
-// heldUp says what the cause holds up. Of other reasons than the cause it shows only the codes.
-func (p *page) heldUp(c *report.Cause) {
+// writeBlockedStep writes the Operation and the pods that wait for the cause. Unless the style is wide, it shows only the codes of other
+// reasons.
+func (p *page) writeBlockedStep(c *report.Cause) {
 	if c.Operation != "" {
-		p.labeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s, stage %s", c.Operation, typeAndCause(c.Type, c.Cause, ""), c.Stage), ", stage "))
+		p.writeLabeled("Operation", strings.TrimSuffix(fmt.Sprintf("%s: %s, stage %s", c.Operation, typeAndCause(c.Type, c.Cause, ""), c.Stage), ", stage "))
 	}
 	if len(c.Alike) > 0 {
 		alike := strings.Join(c.Alike[:min(len(c.Alike), maxAlike)], ", ")
 		if more := len(c.Alike) - maxAlike; more > 0 {
 			alike += fmt.Sprintf(" and %d more", more)
 		}
-		p.labeled("Same cause", alike)
+		p.writeLabeled("Same cause", alike)
 	}
 	if c.Verdict != "" && (c.Rule != nil || p.Wide) {
-		p.line(label("Decision"), state(c.Verdict), span{text: p.decided(c)})
+		p.writeLine(labelSpan("Decision"), stateSpan(c.Verdict), span{text: p.describeDecision(c)})
 	}
 	var codes []string
 	for _, r := range c.Reasons {
 		switch {
 		case r.Code == "", r.Code == c.Root.Code && (r.Message == c.Root.Message || !p.Wide):
 		case p.Wide:
-			p.labeled("Reason", strings.Trim(r.Code+": "+r.Message, ": "))
-			p.rule(r)
+			p.writeLabeled("Reason", strings.Trim(r.Code+": "+r.Message, ": "))
+			p.writeRule(r)
 		case !slices.Contains(codes, r.Code):
 			codes = append(codes, r.Code)
 		}
 	}
 	if len(codes) > 0 {
-		p.labeled("More codes", strings.Join(codes, ", ")+" (-o wide)")
+		p.writeLabeled("More codes", strings.Join(codes, ", ")+" (-o wide)")
 	}
 	if p.Wide {
 		for i, o := range c.InTheWay {
-			p.labeled(first(i, "In the way"), o.Pod+": "+o.Message)
+			p.writeLabeled(labelIfFirst(i, "In the way"), o.Pod+": "+o.Message)
 		}
 	}
 }
 
-// first is the label of a list's first entry.
-func first(i int, name string) string {
+// labelIfFirst returns the label for the first entry of a list, and "" for the others.
+func labelIfFirst(i int, name string) string {
 	if i > 0 {
 		return ""
 	}
 	return name
 }
 
-func (p *page) decided(c *report.Cause) (more string) {
+// describeDecision returns the text after a verdict: the policy, the age, and with Wide the decision's id.
+func (p *page) describeDecision(c *report.Cause) (more string) {
 	if c.Policy != "" {
 		more = " by policy " + c.Policy
 	}
 	if c.DecidedAt != nil {
-		more += ", " + p.age(c.DecidedAt) + " ago"
+		more += ", " + p.formatAge(c.DecidedAt) + " ago"
 	}
 	if c.Decision != "" && p.Wide {
 		more += ", id " + c.Decision
@@ -211,12 +217,12 @@ func (p *page) decided(c *report.Cause) (more string) {
 	return more
 }
 
-func (p *page) rule(r inspect.Reason) {
+func (p *page) writeRule(r inspect.Reason) {
 	if r.Title != "" && r.Place != "" {
 		r.Title += " (" + r.Place + ")"
 	}
-	p.labeled("Rule", cmp.Or(r.Title, r.Place))
-	p.labeled("", p.short(r.Description))
+	p.writeLabeled("Rule", cmp.Or(r.Title, r.Place))
+	p.writeLabeled("", p.truncateUnlessWide(r.Description))
 	facts := r.Facts
 	if !p.Wide {
 		facts = facts[:min(len(facts), maxFacts)]
@@ -227,20 +233,20 @@ func (p *page) rule(r inspect.Reason) {
 			value = "= " + f.Value
 		}
 		if !p.Wide {
-			value = shortened(value, longestFact)
+			value = truncate(value, longestFact)
 		}
-		p.line(label(first(i, "Facts")), text("%s %s", f.Path, value), span{source(f), faint})
+		p.writeLine(labelSpan(labelIfFirst(i, "Facts")), plainSpan("%s %s", f.Path, value), span{describeFactSource(f), faint})
 		if f.Absent != "" && (i == 0 || f.Absent != facts[i-1].Absent) {
-			p.labeled("", "because: "+p.short(f.Absent))
+			p.writeLabeled("", "because: "+p.truncateUnlessWide(f.Absent))
 		}
 	}
 	if more := len(r.Facts) - len(facts); more > 0 {
-		p.labeled("", fmt.Sprintf("%d more with -o wide", more))
+		p.writeLabeled("", fmt.Sprintf("%d more with -o wide", more))
 	}
 }
 
-// source is such as "  (etcd, 0.4s old)".
-func source(f inspect.Fact) string {
+// describeFactSource returns a text such as "  (etcd, 0.4s old)", or "".
+func describeFactSource(f inspect.Fact) string {
 	age := ""
 	switch {
 	case f.Age == nil:

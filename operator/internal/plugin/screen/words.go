@@ -30,5 +30,5 @@ var roleNames = map[string]map[string]string{
 	"redis_replication": {"leader": "primary", "follower": "replica"},
 }
 
-// roleName is a member's role as its database calls it.
+// roleName returns a member's role as its database calls it.
 func roleName(policy, role string) string { return cmp.Or(roleNames[policy][role], role) }

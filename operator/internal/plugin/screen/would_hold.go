@@ -7,7 +7,7 @@ import (
 	"assent.dev/assent/operator/internal/diagnose/waitreason"
 )
 
-// wouldHoldLine sums up mode Observe; empty in the other mode.
+// wouldHoldLine returns a summary of what mode Observe would have held, or "" in mode Enforce.
 func wouldHoldLine(w *v1alpha1.WouldHold) string {
 	switch {
 	case w == nil:
@@ -15,22 +15,22 @@ func wouldHoldLine(w *v1alpha1.WouldHold) string {
 	case w.Deferred+w.Denied == 0:
 		return "mode Observe: would have held nothing so far"
 	}
-	return fmt.Sprintf("mode Observe: would have held %s (%d deferred, %d denied)", count(int(w.Deferred+w.Denied), "step"), w.Deferred, w.Denied)
+	return fmt.Sprintf("mode Observe: would have held %s (%d deferred, %d denied)", countOf(int(w.Deferred+w.Denied), "step"), w.Deferred, w.Denied)
 }
 
-// wouldHold lists the last steps that mode Enforce would have held.
-func (p *page) wouldHold(w *v1alpha1.WouldHold) {
+// writeWouldHold lists the last steps that mode Enforce would have held.
+func (p *page) writeWouldHold(w *v1alpha1.WouldHold) {
 	if w == nil {
 		return
 	}
 	stem := span{"│  ", faint}
-	p.line(stem, span{wouldHoldLine(w), yellow})
+	p.writeLine(stem, span{wouldHoldLine(w), yellow})
 	if len(w.Last) > 0 {
-		p.prose(stem, stem.text, text("last %s: %s", w.Last[0].Pod, w.Last[0].Reason.Message))
+		p.writeWrapped(stem, stem.text, plainSpan("last %s: %s", w.Last[0].Pod, w.Last[0].Reason.Message))
 	}
 	var rows [][]span
 	for _, s := range w.Last {
-		rows = append(rows, []span{{text: s.Pod}, {text: waitreason.Type(s.Type, "")}, state(s.Verdict), {text: s.Reason.Code}, {text: p.age(&s.Time)}})
+		rows = append(rows, []span{{text: s.Pod}, {text: waitreason.Type(s.Type, "")}, stateSpan(s.Verdict), {text: s.Reason.Code}, {text: p.formatAge(&s.Time)}})
 	}
-	p.branch("would have held", rows)
+	p.writeBranch("would have held", rows)
 }

@@ -12,7 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// Policies are those of a namespace, or of all. An installation without the CRD, or a role from before it, shows none.
+// Policies lists the Policies of a namespace, or of all. It returns none if the CRD is missing, or the user's role predates it.
 func Policies(ctx context.Context, r client.Reader, namespace string) (guard.Policies, error) {
 	list := &v1alpha1.PolicyList{}
 	err := r.List(ctx, list, client.InNamespace(namespace))
@@ -22,7 +22,7 @@ func Policies(ctx context.Context, r client.Reader, namespace string) (guard.Pol
 	return list.Items, nil
 }
 
-// Observed says whether the set's Policy has mode Observe.
+// Observed reports whether the set's Policy has mode Observe.
 func (s *Set) Observed() bool {
 	for i := range s.Policies {
 		if p := &s.Policies[i]; p.Name == s.Spec.Policy {

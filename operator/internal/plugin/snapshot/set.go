@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// Set is a LiStatefulSet or a stand-in, with the objects that the operator makes of it.
+// Set is a LiStatefulSet or a stand-in, with the objects that the operator creates for it.
 type Set struct {
 	*v1alpha1.LiStatefulSet
 	Revisions    []v1alpha1.Revision
@@ -23,7 +23,7 @@ type Set struct {
 	Policies guard.Policies
 	// Application has all sets that share this one's policy and cap, this one included.
 	Application []*Set
-	// Suspended: it is guarded, and Assent is suspended.
+	// Suspended is true if the set is guarded and Assent is suspended.
 	Suspended bool
 	// Network is read only for why, and only while the ACM cannot see the members.
 	Network *cause.Network
@@ -32,23 +32,26 @@ type Set struct {
 	nodes map[string]cause.Node
 }
 
-// ApplicationKey names the set's application within the cluster.
+// ApplicationKey returns the namespace and name of the set's application.
 func (s *Set) ApplicationKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: s.Namespace, Name: s.ApplicationName()}
 }
 
-// WorkloadKind is the kind of the object that users edit.
+// WorkloadKind returns the kind of the object that users edit.
 func (s *Set) WorkloadKind() string { return workload.FactsOf(s.LiStatefulSet).Kind }
 
-// Behind says whether the status is about an earlier edit.
-func (s *Set) Behind() bool {
+// StatusIsStale reports whether the operator has not processed the latest edit of the set or its workload yet.
+func (s *Set) StatusIsStale() bool {
 	if s.Suspended { // no edit waits for the operator
 		return false
 	}
-	return s.Status.ObservedGeneration < s.Generation || s.Workload != nil && workload.FactsOf(s.LiStatefulSet).Generation < s.Workload.Generation
+	if s.Status.ObservedGeneration < s.Generation {
+		return true
+	}
+	return s.Workload != nil && workload.FactsOf(s.LiStatefulSet).Generation < s.Workload.Generation
 }
 
-// Steps are those that have not ended. A step without a status yet is Waiting.
+// Steps returns the steps that have not ended. A step that has no status yet is Waiting.
 func (s *Set) Steps() []cause.Step {
 	var steps []cause.Step
 	for o := range s.Operations {

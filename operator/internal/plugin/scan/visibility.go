@@ -9,19 +9,19 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Sight says what the ACM knows of an application's members. It is empty until the ACM has a reason to ask them.
-type Sight string
+// Visibility is whether the ACM sees an application's members. It is empty until the ACM has a reason to query them.
+type Visibility string
 
-// Sights.
+// The values of Visibility.
 const (
-	Seen   Sight = "Seen"
-	Unseen Sight = "Unseen"
+	Seen   Visibility = "Seen"
+	Unseen Visibility = "Unseen"
 	// PodsOnly is for a policy that asks no member, whether the application has it or guard would give it.
-	PodsOnly Sight = "PodsOnly"
+	PodsOnly Visibility = "PodsOnly"
 )
 
-// sightOf reads the condition MembersVisible. The text says why members are unseen.
-func (g *group) sightOf(set *v1alpha1.LiStatefulSet) (sight Sight, why string) {
+// visibilityOfSet reads the set's condition MembersVisible. The text is why the members are unseen.
+func (g *group) visibilityOfSet(set *v1alpha1.LiStatefulSet) (visibility Visibility, why string) {
 	visible := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionMembersVisible)
 	switch {
 	case visible == nil && g.systemOf(set.Spec.Policy) == nil:
@@ -42,28 +42,28 @@ func (g *group) systemOf(policy string) *System {
 	return g.systems.Named(policy)
 }
 
-// sight returns that of the whole application. For unseen members it also returns what to do.
-func (g *group) sight(own *v1alpha1.Policy) (Sight, []ToDo) {
-	var sight Sight
+// memberVisibility returns the visibility of the whole application. For unseen members it also returns what to do.
+func (g *group) memberVisibility(own *v1alpha1.Policy) (Visibility, []ToDo) {
+	var visibility Visibility
 	complete := true
 	for _, m := range g.members {
-		set := g.set(m.setName())
+		set := g.setNamed(m.setName())
 		if set == nil || (g.chosen != "" && g.chosen != set.Spec.Policy) {
 			complete = false
 			continue
 		}
-		if m.replicas() == 0 {
+		if m.replicaCount() == 0 {
 			continue
 		}
-		ofSet, why := g.sightOf(set)
+		ofSet, why := g.visibilityOfSet(set)
 		if ofSet == Unseen {
 			return Unseen, []ToDo{{Text: why, Command: g.shell.Why(m.Namespace, "set/"+set.Name)}}
 		}
-		sight = cmp.Or(sight, ofSet)
+		visibility = cmp.Or(visibility, ofSet)
 	}
 	switch {
 	case complete:
-		return sight, nil
+		return visibility, nil
 	case !g.mayAskMembers(own):
 		return PodsOnly, nil
 	}

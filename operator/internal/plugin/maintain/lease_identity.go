@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// newHolder names this run in a Lease: host, process ID and start.
-func newHolder(now time.Time) string {
-	return fmt.Sprintf("%s_%d_%s", hostname(), os.Getpid(), strconv.FormatInt(now.UnixNano(), 36))
+// newHolderIdentity returns the holderIdentity of this run: host, process ID and start time.
+func newHolderIdentity(now time.Time) string {
+	return fmt.Sprintf("%s_%d_%s", holderHostname(), os.Getpid(), strconv.FormatInt(now.UnixNano(), 36))
 }
 
-func hostname() string {
+// holderHostname returns the host's name without underscores, which separate the parts of a holderIdentity.
+func holderHostname() string {
 	name, err := os.Hostname()
 	if err != nil {
 		return "unknown"
@@ -26,7 +27,7 @@ func hostname() string {
 // holderEnded reports whether the holder of a Lease was a process on this host that no longer exists.
 func holderEnded(holder string) bool {
 	parts := strings.Split(holder, "_")
-	if len(parts) != 3 || parts[0] != hostname() {
+	if len(parts) != 3 || parts[0] != holderHostname() {
 		return false
 	}
 	pid, err := strconv.Atoi(parts[1])

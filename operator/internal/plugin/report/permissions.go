@@ -10,20 +10,21 @@ import (
 	"assent.dev/assent/operator/internal/diagnose/cause"
 )
 
-// Withheld is a way out that takes a right which the user lacks.
+// Withheld is a way out that needs a permission that the user lacks.
 type Withheld struct {
 	Does string `json:"does"`
 	// Needs is such as "patch nodes".
 	Needs string `json:"needs"`
 }
 
-// permitted splits commands by the user's rights. It leaves a last resort out if the user has another way to go ahead.
-func (r *Reporter) permitted(ctx context.Context, all []cause.Way) (ways []cause.Way, withheld []Withheld) {
+// splitByPermission returns the commands that the user may run, and the others. It omits a last resort if the user has another way to go
+// ahead.
+func (r *Reporter) splitByPermission(ctx context.Context, all []cause.Way) (ways []cause.Way, withheld []Withheld) {
 	for _, w := range all {
 		if w.LastResort && slices.ContainsFunc(ways, cause.Way.GoesAhead) {
 			continue
 		}
-		at := slices.IndexFunc(w.Needs, func(right cause.Right) bool { return !r.may(ctx, right) })
+		at := slices.IndexFunc(w.Needs, func(right cause.Right) bool { return !r.userMay(ctx, right) })
 		if at < 0 {
 			ways = append(ways, w)
 			continue
@@ -35,14 +36,18 @@ func (r *Reporter) permitted(ctx context.Context, all []cause.Way) (ways []cause
 	return ways, withheld
 }
 
-// may asks the API server once for each right. Without an answer the command is offered: it would only be refused.
-func (r *Reporter) may(ctx context.Context, right cause.Right) bool {
-	if allowed, known := r.rights[right]; known || r.Reviews == nil {
-		return allowed || !known
+// userMay reports whether the user has the permission, and caches the result. If the review fails it returns true: at worst the command is
+// refused.
+func (r *Reporter) userMay(ctx context.Context, right cause.Right) bool {
+	if allowed, known := r.rights[right]; known {
+		return allowed
+	}
+	if r.Reviews == nil {
+		return true
 	}
 	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: new(right)}}
 	if err := r.Reviews.Create(ctx, review); err != nil {
-		r.Lack("your rights: %v", err)
+		r.NoteMissing("your rights: %v", err)
 		review.Status.Allowed = true
 	}
 	if r.rights == nil {

@@ -15,7 +15,7 @@ func TestAFinalHoldIsAnnounced(t *testing.T) {
 		for _, own := range checks {
 			sets = append(sets, parsed[v1alpha1.Policy](`{metadata: {name: own}, spec: {extends: etcd, checks: %s}}`, own))
 		}
-		for _, todo := range scanned(t, Wish{}, sets...)[0].ToDo {
+		for _, todo := range scanned(t, Request{}, sets...)[0].ToDo {
 			return todo.Command
 		}
 		return ""

@@ -15,27 +15,32 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// maxNodes of one set are read, each by a request of its own.
+// maxNodes limits how many nodes are read for one set. Each takes a request.
 const maxNodes = 20
 
-// readFaults reads Pods and nodes, which matter only while a pod is down or is to leave its node.
-func (c *Cluster) readFaults(ctx context.Context, s *Set) error {
-	pods, names := &corev1.PodList{}, cause.NodesOf(s.StatefulPods, s.Operations)
-	if len(names) == 0 && !slices.ContainsFunc(s.StatefulPods, func(p v1alpha1.StatefulPod) bool { return !p.Status.Available }) {
+// readPodsAndNodes reads the set's Pods and nodes. It does so only while a pod is down or has to leave its node.
+func (c *Cluster) readPodsAndNodes(ctx context.Context, s *Set) error {
+	pods := &corev1.PodList{}
+	names := cause.NodesOf(s.StatefulPods, s.Operations)
+	isDown := func(p v1alpha1.StatefulPod) bool { return !p.Status.Available }
+	if len(names) == 0 && !slices.ContainsFunc(s.StatefulPods, isDown) {
 		return nil
 	}
 	if err := c.List(ctx, "pods", pods, client.InNamespace(s.Namespace), client.MatchingLabels{v1alpha1.LabelSet: s.Name}); err != nil {
 		return err
 	}
-	s.pods, s.nodes = pods.Items, map[string]cause.Node{}
-	if told := s.Status.Cause; told != nil { // the roles view and edit may not read nodes, and the operator may
-		if name, ok := strings.CutPrefix(told.Subject, "node/"); ok {
-			s.nodes[name] = cause.Node{Dead: told.Code == cause.CodeNodeUnreachable, Cordoned: told.Code == cause.CodeNodeClosed, Lost: told.Code == cause.CodePVCLost}
+	s.pods = pods.Items
+	s.nodes = map[string]cause.Node{}
+	// The roles view and edit may not read nodes, so start with what the operator has written about a node.
+	if root := s.Status.Cause; root != nil {
+		if name, ok := strings.CutPrefix(root.Subject, "node/"); ok {
+			s.nodes[name] = cause.Node{Dead: root.Code == cause.CodeNodeUnreachable, Cordoned: root.Code == cause.CodeNodeClosed, Lost: root.Code == cause.CodePVCLost}
 		}
 	}
 	for _, name := range names[:min(len(names), maxNodes)] {
 		node := &corev1.Node{}
-		switch err := c.Client.Get(ctx, client.ObjectKey{Name: name}, node); {
+		err := c.Client.Get(ctx, client.ObjectKey{Name: name}, node)
+		switch {
 		case apierrors.IsForbidden(err):
 			return nil
 		case apierrors.IsNotFound(err):
@@ -49,18 +54,18 @@ func (c *Cluster) readFaults(ctx context.Context, s *Set) error {
 	return nil
 }
 
-// Causes traces the set's waits. Unhealthy is as in cause.Input, and may be nil.
+// Causes returns a Finder for the root causes of the set's waits. unhealthy is as in cause.Input, and may be nil.
 func (s *Set) Causes(shell cause.Shell, unhealthy map[string]cause.Sickness) *cause.Finder {
-	in := s.input(shell, unhealthy)
+	in := s.causeInput(shell, unhealthy)
 	for _, other := range s.Application {
 		if other != s {
-			in.Siblings = append(in.Siblings, other.input(shell, unhealthy))
+			in.Siblings = append(in.Siblings, other.causeInput(shell, unhealthy))
 		}
 	}
 	return cause.New(in)
 }
 
-func (s *Set) input(shell cause.Shell, unhealthy map[string]cause.Sickness) cause.Input {
+func (s *Set) causeInput(shell cause.Shell, unhealthy map[string]cause.Sickness) cause.Input {
 	in := cause.Input{Set: s.LiStatefulSet, StatefulPods: s.StatefulPods, Pods: s.pods, Nodes: s.nodes, Shell: shell, Unhealthy: unhealthy, Network: s.Network}
 	if w := s.Workload; w != nil {
 		in.TopDown = guard.FromTheTop(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision

@@ -10,8 +10,8 @@ import (
 	"assent.dev/assent/operator/internal/plugin/scan"
 )
 
-// Other is an application with PVCs whose pods a drain would evict without asking a policy.
-type Other struct {
+// UnguardedApplication is an application with PVCs whose pods a drain would evict without asking a policy.
+type UnguardedApplication struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 	Owner     string `json:"owner,omitempty"`
@@ -22,34 +22,36 @@ type Other struct {
 	Command string     `json:"command,omitempty"`
 }
 
-// scanned is a scan of all namespaces that the account may read.
-func (r *Reporter) scanned(ctx context.Context) (*scan.Report, error) {
+// scanAllNamespaces scans all namespaces that the user may read.
+func (r *Reporter) scanAllNamespaces(ctx context.Context) (*scan.Report, error) {
 	systems, err := scan.Shipped()
 	if err != nil {
 		return nil, err
 	}
 	in, err := scan.Read(ctx, r.Client, r.Namespace, true)
 	if apierrors.IsForbidden(err) {
-		r.Lack("pods that Assent does not guard: you may not list StatefulSets")
+		r.NoteMissing("pods that Assent does not guard: you may not list StatefulSets")
 		return &scan.Report{}, nil
 	} else if err != nil {
 		return nil, err
 	}
 	for _, line := range in.Lacks {
-		// The list of sets tells of other namespaces, if there is one.
-		if !strings.HasPrefix(line, "networkpolicies") && (in.NotInstalled || !strings.HasPrefix(line, "other namespaces")) {
-			r.Lack("%s", line)
+		// If Assent is installed, the listing of its sets notes the unreadable namespaces.
+		isNotedElsewhere := !in.NotInstalled && strings.HasPrefix(line, "other namespaces")
+		if !strings.HasPrefix(line, "networkpolicies") && !isNotedElsewhere {
+			r.NoteMissing("%s", line)
 		}
 	}
-	return scan.Make(in, systems, r.Shell, scan.Wish{}), nil
+	return scan.Make(in, systems, r.Shell, scan.Request{}), nil
 }
 
-func othersOn(nodes map[string]bool, scanned *scan.Report) (others []Other) {
+// unguardedOnNodes returns the applications with pods on the nodes whose eviction asks no policy.
+func unguardedOnNodes(nodes map[string]bool, scanned *scan.Report) (others []UnguardedApplication) {
 	for i := range scanned.Applications {
 		a := &scanned.Applications[i]
 		pods := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !nodes[p.Node] || p.AsksPolicy() })
 		if len(pods) > 0 {
-			others = append(others, Other{a.Namespace, a.Name, a.Owner, pods, a.Guard, a.Note, a.Command})
+			others = append(others, UnguardedApplication{a.Namespace, a.Name, a.Owner, pods, a.Guard, a.Note, a.Command})
 		}
 	}
 	return others

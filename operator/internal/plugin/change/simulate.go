@@ -21,34 +21,34 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Supposer finds what an edit would make of a set, and changes nothing.
-type Supposer struct {
+// Simulator computes what a set would be after an edit. It changes nothing.
+type Simulator struct {
 	Editor
 	*snapshot.Cluster
 }
 
-// Scale supposes another number of replicas.
-func (s Supposer) Scale(ctx context.Context, set *snapshot.Set, replicas int32) (report.Edit, error) {
-	live, err := s.sourceOf(set).live(ctx)
+// Scale simulates a change of spec.replicas.
+func (s Simulator) Scale(ctx context.Context, set *snapshot.Set, replicas int32) (report.Edit, error) {
+	live, err := s.sourceOf(set).liveObject(ctx)
 	if err != nil {
 		return report.Edit{}, err
 	}
-	return s.patched(ctx, set, live, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))
+	return s.simulatePatch(ctx, set, live, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))
 }
 
-// Apply supposes kubectl apply. That merges three ways: with the live object, and with the manifest that was applied last.
-func (s Supposer) Apply(ctx context.Context, set *snapshot.Set, manifest *unstructured.Unstructured) (report.Edit, error) {
-	if manifest.GetKind() != set.WorkloadKind() && !guard.IsGroup(set.LiStatefulSet) { // live refuses a group
+// Apply simulates kubectl apply, which merges the manifest with the live object and with the manifest that was applied last.
+func (s Simulator) Apply(ctx context.Context, set *snapshot.Set, manifest *unstructured.Unstructured) (report.Edit, error) {
+	if manifest.GetKind() != set.WorkloadKind() && !guard.IsGroup(set.LiStatefulSet) { // liveObject refuses a group
 		return report.Edit{}, fmt.Errorf("%s is a %s in the file and a %s in the cluster; take-over and give-back change the kind", set.Name, manifest.GetKind(), set.WorkloadKind())
 	}
-	live, err := s.sourceOf(set).live(ctx)
+	live, err := s.sourceOf(set).liveObject(ctx)
 	if err != nil {
 		return report.Edit{}, err
 	}
 	last := live.GetAnnotations()[corev1.LastAppliedConfigAnnotation]
 	if last == "" {
 		last = "{}"
-		s.Lack("removed fields: %s keeps no last applied file, so what your file leaves out counts as unchanged", set.Name)
+		s.NoteMissing("removed fields: %s keeps no last applied file, so what your file leaves out counts as unchanged", set.Name)
 	}
 	manifest.SetNamespace(set.Namespace)
 	for _, field := range [][]string{{"status"}, {"metadata", "resourceVersion"}, {"metadata", "managedFields"}} { // of an exported object
@@ -60,7 +60,7 @@ func (s Supposer) Apply(ctx context.Context, set *snapshot.Set, manifest *unstru
 		return report.Edit{}, err
 	}
 	var patch []byte
-	if _, kind := s.sourceOf(set).blank(); kind == types.StrategicMergePatchType {
+	if _, kind := s.sourceOf(set).emptyObject(); kind == types.StrategicMergePatchType {
 		schema := strategicpatch.PatchMetaFromStruct{T: strategicpatch.GetTagStructTypeOrDie(live)}
 		patch, err = strategicpatch.CreateThreeWayMergePatch([]byte(last), wanted, current, schema, true)
 	} else {
@@ -69,38 +69,39 @@ func (s Supposer) Apply(ctx context.Context, set *snapshot.Set, manifest *unstru
 	if err != nil {
 		return report.Edit{}, fmt.Errorf("comparing %s with the file: %w", set.Name, err)
 	}
-	return s.patched(ctx, set, live, patch)
+	return s.simulatePatch(ctx, set, live, patch)
 }
 
-// patched lets the API server try the patch, with its defaults and refusals. For an account that may not, it patches a copy.
-func (s Supposer) patched(ctx context.Context, set *snapshot.Set, live client.Object, patch []byte) (report.Edit, error) {
-	edited, kind := s.sourceOf(set).blank()
+// simulatePatch sends the patch as a dry run, so that the API server's defaults and validation apply. If the user may not patch the set, it
+// patches a local copy.
+func (s Simulator) simulatePatch(ctx context.Context, set *snapshot.Set, live client.Object, patch []byte) (report.Edit, error) {
+	edited, kind := s.sourceOf(set).emptyObject()
 	edited.SetNamespace(set.Namespace)
 	edited.SetName(set.Name)
-	// The guards refuse with Forbidden too. A patch that changes nothing tells whether the right is missing.
+	// Admission policies refuse with Forbidden too. An empty patch shows whether the user lacks the permission.
 	err := s.Editor.Client.Patch(ctx, edited, client.RawPatch(kind, patch), client.DryRunAll, client.FieldValidation("Strict"))
-	if apierrors.IsForbidden(err) && apierrors.IsForbidden(s.patch(ctx, edited, object{}, client.DryRunAll)) {
-		s.Lack("the API server's defaults and refusals: you may not try an edit of %s", set.Name)
+	if apierrors.IsForbidden(err) && apierrors.IsForbidden(s.mergePatch(ctx, edited, object{}, client.DryRunAll)) {
+		s.NoteMissing("the API server's defaults and refusals: you may not try an edit of %s", set.Name)
 		err = patchCopy(live, kind, patch, edited)
 	}
 	if err != nil {
 		return report.Edit{}, fmt.Errorf("this edit of %s would be refused: %w", set.Name, err)
 	}
-	return s.withHistory(ctx, set, live, edited)
+	return s.editWithHistory(ctx, set, live, edited)
 }
 
-// withHistory makes the edit. From the set's revisions, rules learn the images and whether the edit goes back.
-func (s Supposer) withHistory(ctx context.Context, set *snapshot.Set, live, edited client.Object) (report.Edit, error) {
-	history, err := s.sourceOf(set).history(ctx)
+// editWithHistory returns the edit with the set's revisions. Rules read the images from them, and whether the edit is a rollback.
+func (s Simulator) editWithHistory(ctx context.Context, set *snapshot.Set, live, edited client.Object) (report.Edit, error) {
+	history, err := s.sourceOf(set).listRevisions(ctx)
 	if apierrors.IsForbidden(err) {
-		s.Lack("earlier images and revisions of %s: you may not list controllerrevisions", set.Name)
+		s.NoteMissing("earlier images and revisions of %s: you may not list controllerrevisions", set.Name)
 	} else if err != nil {
 		return report.Edit{}, fmt.Errorf("reading the revisions of %s: %w", set.Name, err)
 	}
-	edit, err := s.sourceOf(set).supposed(live, edited, history)
+	edit, err := s.sourceOf(set).simulateEdit(live, edited, history)
 	edit.History = map[string]operation.Template{}
 	for _, r := range history {
-		edit.History[r.name] = operation.ReadTemplate(r.template, r.made)
+		edit.History[r.name] = operation.ReadTemplate(r.template, r.created)
 	}
 	return edit, err
 }

@@ -29,30 +29,30 @@ const (
 )
 
 func TestSight(t *testing.T) {
-	for conditions, want := range map[string]Sight{
+	for conditions, want := range map[string]Visibility{
 		visible: Seen, invisible: Unseen, "": Unseen,
 		`{type: MembersVisible, status: Unknown, reason: Connecting}`:     Unseen,
 		`{type: MembersVisible, status: "False", reason: MembersOutside}`: Seen,
 	} {
-		a := scannedIn(t, Input{}, Wish{}, guardedEtcd("db", conditions)...)[0]
-		require.Equal(t, want, a.Sight, conditions)
+		a := scannedIn(t, Input{}, Request{}, guardedEtcd("db", conditions)...)[0]
+		require.Equal(t, want, a.Visibility, conditions)
 		require.Equal(t, want == Seen, a.Pods[0].Protection == ByAssent, conditions)
 		require.True(t, a.Pods[0].AsksPolicy())
 	}
 	t.Run("unseen pods are counted apart", func(t *testing.T) {
-		got := scannedIn(t, Input{}, Wish{}, append(guardedEtcd("a", visible), guardedEtcd("b", invisible)...)...)
+		got := scannedIn(t, Input{}, Request{}, append(guardedEtcd("a", visible), guardedEtcd("b", invisible)...)...)
 		require.Equal(t, map[Protection]int{ByAssent: 1, HeldUnseen: 1, ByPDB: 0, ByNothing: 0}, sumOf(got).ProtectedBy)
 		require.Equal(t, []ToDo{{Text: "the login is refused", Command: "kubectl assent why set/b -n shop"}}, got[1].ToDo)
 		require.Equal(t, []string{"it waits, since the ACM cannot see the members"}, got[1].Risks)
 	})
 	t.Run("members that are seen need no advice on reaching them", func(t *testing.T) {
 		deny := parsed[networkingv1.NetworkPolicy]("{metadata: {name: deny}}")
-		require.Empty(t, scannedIn(t, Input{}, Wish{}, append(guardedEtcd("db", visible), deny)...)[0].ToDo)
-		require.Len(t, scannedIn(t, Input{}, Wish{}, append(guardedEtcd("db", invisible), deny)...)[0].ToDo, 2)
+		require.Empty(t, scannedIn(t, Input{}, Request{}, append(guardedEtcd("db", visible), deny)...)[0].ToDo)
+		require.Len(t, scannedIn(t, Input{}, Request{}, append(guardedEtcd("db", invisible), deny)...)[0].ToDo, 2)
 	})
 	t.Run("before a guard", func(t *testing.T) {
-		require.Empty(t, scanned(t, Wish{}, set("db", "image: etcd"))[0].Sight)
-		require.Equal(t, PodsOnly, scanned(t, Wish{}, set("db", "image: own"))[0].Sight)
+		require.Empty(t, scanned(t, Request{}, set("db", "image: etcd"))[0].Visibility)
+		require.Equal(t, PodsOnly, scanned(t, Request{}, set("db", "image: own"))[0].Visibility)
 	})
 }
 
@@ -64,7 +64,7 @@ func TestSortByRisk(t *testing.T) {
 	}
 	all = append(all, guardedEtcd("b-seen", visible)...)
 	all = append(all, guardedEtcd("d-unseen", invisible)...)
-	r := Report{Applications: scannedIn(t, Input{}, Wish{}, all...)}
+	r := Report{Applications: scannedIn(t, Input{}, Request{}, all...)}
 	r.SortByRisk()
 	var names []string
 	for _, a := range r.Applications {
@@ -87,7 +87,7 @@ func TestNetworkPolicyToDo(t *testing.T) {
 	db := set("db", "image: etcd")
 	db.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}
 	todo := func(from string) []ToDo {
-		return scanned(t, Wish{}, db, parsed[networkingv1.NetworkPolicy]("{metadata: {name: net}, spec: {ingress: [{from: [%s]}]}}", from))[0].ToDo
+		return scanned(t, Request{}, db, parsed[networkingv1.NetworkPolicy]("{metadata: {name: net}, spec: {ingress: [{from: [%s]}]}}", from))[0].ToDo
 	}
 	const named = "{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %s}}}"
 	require.Empty(t, todo(fmt.Sprintf(named, "assent-system")))
@@ -100,7 +100,7 @@ func TestNetworkPolicyToDo(t *testing.T) {
 	require.NoError(t, err)
 	created := parsed[networkingv1.NetworkPolicy]("%s", manifest)
 	require.Equal(t, *db.Spec.Selector, created.Spec.PodSelector)
-	require.Empty(t, scanned(t, Wish{}, db, parsed[networkingv1.NetworkPolicy]("{metadata: {name: deny}}"), created)[0].ToDo)
+	require.Empty(t, scanned(t, Request{}, db, parsed[networkingv1.NetworkPolicy]("{metadata: {name: deny}}"), created)[0].ToDo)
 }
 
 func TestConnectionCommandsSettleTheirToDo(t *testing.T) {
@@ -113,17 +113,17 @@ func TestConnectionCommandsSettleTheirToDo(t *testing.T) {
 		"user":     "image: postgres, env: [{name: POSTGRES_PASSWORD, value: x}], envFrom: [{configMapRef: {name: c}}]",
 	} {
 		t.Run(name, func(t *testing.T) {
-			todo := scanned(t, Wish{}, set("db", container))[0].ToDo
+			todo := scanned(t, Request{}, set("db", container))[0].ToDo
 			require.Len(t, todo, 1)
 			manifest, err := inShell(t, todo[0].Command, variables...)
 			require.NoError(t, err)
 			own := parsed[v1alpha1.Policy]("%s", manifest)
 			labeled := set("db", container, "labels: {assent.dev/policy: "+own.Name+"}")
-			require.Empty(t, scanned(t, Wish{}, labeled, own)[0].ToDo)
+			require.Empty(t, scanned(t, Request{}, labeled, own)[0].ToDo)
 
 			connection := own.Spec.Connection
 			own.Spec.Connection = nil
-			command := scanned(t, Wish{}, labeled, own)[0].ToDo[0].Command
+			command := scanned(t, Request{}, labeled, own)[0].ToDo[0].Command
 			patch, err := inShell(t, command, variables...)
 			require.NoError(t, err)
 			require.NoError(t, yaml.UnmarshalStrict([]byte(patch), own))
@@ -133,7 +133,7 @@ func TestConnectionCommandsSettleTheirToDo(t *testing.T) {
 		})
 	}
 	t.Run("a trial stays one", func(t *testing.T) {
-		command := scanned(t, Wish{Observe: true}, set("db", "image: postgres"))[0].ToDo[0].Command
+		command := scanned(t, Request{Observe: true}, set("db", "image: postgres"))[0].ToDo[0].Command
 		require.True(t, strings.HasPrefix(command, "kubectl patch policies.assent.dev db-guard "), command)
 	})
 }

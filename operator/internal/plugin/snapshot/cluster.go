@@ -1,4 +1,4 @@
-// Package snapshot reads the objects that the kubectl plugin reports on. What an account may not read is noted, and the rest still counts.
+// Package snapshot reads the objects that the kubectl plugin reports on. It notes what the user may not read, and continues without it.
 package snapshot
 
 import (
@@ -22,55 +22,58 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// Cluster is one look at a cluster.
+// Cluster reads objects for one report.
 type Cluster struct {
 	Client client.Reader
-	// Probes ask whether Assent is suspended, and may be nil. Suspended is true once a suspended set has been read.
-	Probes    probe.DryRun
+	// Probes tests whether Assent is suspended, and may be nil.
+	Probes probe.DryRun
+	// Suspended is true once a suspended set has been read.
 	Suspended bool
-	// Lacks has one line for each thing that could not be learned.
+	// Lacks has one line for each piece of information that could not be read.
 	Lacks []string
 }
 
-// Lack notes what could not be learned, once.
-func (c *Cluster) Lack(format string, args ...any) {
+// NoteMissing adds a line to Lacks, unless it is there already.
+func (c *Cluster) NoteMissing(format string, args ...any) {
 	if line := fmt.Sprintf(format, args...); !slices.Contains(c.Lacks, line) {
 		c.Lacks = append(c.Lacks, line)
 	}
 }
 
-// List fills the list, or notes that the account may not.
+// List fills the list. If the user may not list the resource, it notes that and returns no error.
 func (c *Cluster) List(ctx context.Context, resource string, list client.ObjectList, options ...client.ListOption) error {
-	switch err := c.Client.List(ctx, list, options...); {
+	err := c.Client.List(ctx, list, options...)
+	switch {
 	case apierrors.IsForbidden(err):
-		c.Lack("%s: you may not list them", resource)
+		c.NoteMissing("%s: you may not list them", resource)
 	case err != nil:
 		return fmt.Errorf("listing %s: %w", resource, err)
 	}
 	return nil
 }
 
-// Sets are those of a namespace, or of all when it is empty. Unguarded are StatefulSets that are labeled or targeted, and have no stand-in.
+// Sets reads the sets of a namespace, or of all if it is empty. It also returns the StatefulSets that are labeled or targeted, but have no
+// stand-in.
 func (c *Cluster) Sets(ctx context.Context, namespace string) (sets []*Set, unguarded []appsv1.StatefulSet, err error) {
-	list, err := c.sets(ctx, namespace)
+	list, err := c.listSets(ctx, namespace)
 	if err != nil {
 		return nil, nil, err
 	}
-	return c.fill(ctx, list, namespace, client.MatchingLabels{})
+	return c.readSetObjects(ctx, list, namespace, client.MatchingLabels{})
 }
 
-// ErrNoSet says that a namespace has no set of a name.
+// ErrNoSet is returned if a namespace has no set of the given name.
 var ErrNoSet = errors.New("no LiStatefulSet and no guarded StatefulSet")
 
 // Set reads one set, and the other sets of its application.
 func (c *Cluster) Set(ctx context.Context, namespace, name string) (*Set, error) {
-	list, err := c.sets(ctx, namespace)
+	list, err := c.listSets(ctx, namespace)
 	if err != nil {
 		return nil, err
 	}
 	at := slices.IndexFunc(list, func(s v1alpha1.LiStatefulSet) bool { return s.Name == name })
 	if at < 0 {
-		hint := known(list)
+		hint := describeKnownSets(list)
 		if c.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &appsv1.StatefulSet{}) == nil {
 			hint = "the StatefulSet of that name is not guarded: see kubectl assent scan"
 		}
@@ -78,31 +81,34 @@ func (c *Cluster) Set(ctx context.Context, namespace, name string) (*Set, error)
 	}
 	application := list[at].ApplicationName()
 	list = slices.DeleteFunc(list, func(s v1alpha1.LiStatefulSet) bool { return s.ApplicationName() != application })
-	sets, _, err := c.fill(ctx, list, namespace, client.MatchingLabels{v1alpha1.LabelApplication: application})
+	sets, _, err := c.readSetObjects(ctx, list, namespace, client.MatchingLabels{v1alpha1.LabelApplication: application})
 	if err != nil {
 		return nil, err
 	}
 	return sets[slices.IndexFunc(sets, func(s *Set) bool { return s.Name == name })], nil
 }
 
-func known(sets []v1alpha1.LiStatefulSet) string {
-	const most = 10
+// describeKnownSets returns a hint that names the first few sets.
+func describeKnownSets(sets []v1alpha1.LiStatefulSet) string {
+	const maxNames = 10
 	if len(sets) == 0 {
 		return "nothing is guarded there: check -n"
 	}
 	var names []string
-	for i := range sets[:min(len(sets), most)] {
+	for i := range sets[:min(len(sets), maxNames)] {
 		names = append(names, sets[i].Name)
 	}
-	if len(sets) > most {
+	if len(sets) > maxNames {
 		names = append(names, "...")
 	}
 	return "it has " + strings.Join(names, ", ")
 }
 
-func (c *Cluster) sets(ctx context.Context, namespace string) ([]v1alpha1.LiStatefulSet, error) {
+// listSets returns the LiStatefulSets, including stand-ins, sorted by namespace and name.
+func (c *Cluster) listSets(ctx context.Context, namespace string) ([]v1alpha1.LiStatefulSet, error) {
 	list := &v1alpha1.LiStatefulSetList{}
-	switch err := c.Client.List(ctx, list, client.InNamespace(namespace)); {
+	err := c.Client.List(ctx, list, client.InNamespace(namespace))
+	switch {
 	case meta.IsNoMatchError(err):
 		return nil, errors.New("this cluster has no LiStatefulSet CRD; install Assent (docs/install.md), or check --context")
 	case apierrors.IsForbidden(err):
@@ -116,29 +122,41 @@ func (c *Cluster) sets(ctx context.Context, namespace string) ([]v1alpha1.LiStat
 	return list.Items, nil
 }
 
-// fill lists each kind once, however many sets there are.
-func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, namespace string, of client.MatchingLabels) ([]*Set, []appsv1.StatefulSet, error) {
-	revisions, operations, pods, workloads := &v1alpha1.RevisionList{}, &v1alpha1.OperationList{}, &v1alpha1.StatefulPodList{}, &appsv1.StatefulSetList{}
+// readSetObjects returns each set with its objects, and the StatefulSets that should have a stand-in but do not. It lists each kind once,
+// however many sets there are.
+func (c *Cluster) readSetObjects(ctx context.Context, list []v1alpha1.LiStatefulSet, namespace string, selector client.MatchingLabels) ([]*Set, []appsv1.StatefulSet, error) {
+	revisions := &v1alpha1.RevisionList{}
+	operations := &v1alpha1.OperationList{}
+	pods := &v1alpha1.StatefulPodList{}
+	workloads := &appsv1.StatefulSetList{}
 	in := client.InNamespace(namespace)
 	all, err := Policies(ctx, c.Client, namespace)
-	policies, asking := all.ByNamespace(), []client.ListOption{in}
+	policies := all.ByNamespace()
+	workloadOptions := []client.ListOption{in}
 	if len(all) == 0 && !slices.ContainsFunc(list, func(s v1alpha1.LiStatefulSet) bool { return guard.Targeted(&s) }) {
-		asking = append(asking, client.HasLabels{v1alpha1.LabelPolicy})
+		workloadOptions = append(workloadOptions, client.HasLabels{v1alpha1.LabelPolicy})
 	}
 	if err := cmp.Or(err,
-		c.List(ctx, "revisions", revisions, in, of), c.List(ctx, "operations", operations, in, of), c.List(ctx, "statefulpods", pods, in, of),
-		c.List(ctx, "statefulsets", workloads, asking...),
+		c.List(ctx, "revisions", revisions, in, selector),
+		c.List(ctx, "operations", operations, in, selector),
+		c.List(ctx, "statefulpods", pods, in, selector),
+		c.List(ctx, "statefulsets", workloads, workloadOptions...),
 	); err != nil {
 		return nil, nil, err
 	}
-	sets, byName, byApplication := make([]*Set, len(list)), map[types.NamespacedName]*Set{}, map[types.NamespacedName][]*Set{}
+	sets := make([]*Set, len(list))
+	byName := map[types.NamespacedName]*Set{}
+	byApplication := map[types.NamespacedName][]*Set{}
 	for i := range list {
 		sets[i] = &Set{LiStatefulSet: &list[i], Policies: policies[list[i].Namespace]}
 		byName[client.ObjectKeyFromObject(sets[i])] = sets[i]
 		byApplication[sets[i].ApplicationKey()] = append(byApplication[sets[i].ApplicationKey()], sets[i])
 	}
-	owner := func(namespace, name string) *Set { // what a deleted set has left behind goes into a set that nobody sees
-		return cmp.Or(byName[types.NamespacedName{Namespace: namespace, Name: name}], &Set{})
+	owner := func(namespace, name string) *Set {
+		if s := byName[types.NamespacedName{Namespace: namespace, Name: name}]; s != nil {
+			return s
+		}
+		return &Set{} // discards the objects that a deleted set has left behind
 	}
 	for _, r := range revisions.Items {
 		s := owner(r.Namespace, r.Spec.Set)
@@ -154,7 +172,8 @@ func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, names
 	}
 	var unguarded []appsv1.StatefulSet
 	for _, w := range workloads.Items {
-		if s := owner(w.Namespace, w.Name); s.StandsIn() && !guard.IsGroup(s.LiStatefulSet) {
+		s := owner(w.Namespace, w.Name)
+		if s.StandsIn() && !guard.IsGroup(s.LiStatefulSet) {
 			s.Workload = &w
 		} else if metav1.HasLabel(w.ObjectMeta, v1alpha1.LabelPolicy) || policies[w.Namespace].Select(&w) {
 			unguarded = append(unguarded, w)
@@ -163,18 +182,19 @@ func (c *Cluster) fill(ctx context.Context, list []v1alpha1.LiStatefulSet, names
 	c.readSuspension(ctx, sets)
 	for _, s := range sets {
 		s.Application = byApplication[s.ApplicationKey()]
-		if err := c.readFaults(ctx, s); err != nil {
+		if err := c.readPodsAndNodes(ctx, s); err != nil {
 			return nil, nil, err
 		}
 	}
 	return sets, unguarded, nil
 }
 
-// Zones has the zone of each node, which may be empty. It is nil when the account may not list nodes, as with the ClusterRole view.
+// Zones returns the zone of each node, which may be empty. It returns nil if the user may not list nodes, as with the ClusterRole view.
 func (c *Cluster) Zones(ctx context.Context) (map[string]string, error) {
 	nodes := &metav1.PartialObjectMetadataList{}
 	nodes.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
-	switch err := c.Client.List(ctx, nodes); {
+	err := c.Client.List(ctx, nodes)
+	switch {
 	case apierrors.IsForbidden(err):
 		return nil, nil
 	case err != nil:
@@ -187,11 +207,12 @@ func (c *Cluster) Zones(ctx context.Context) (map[string]string, error) {
 	return zones, nil
 }
 
-// Everywhere reads the sets of all namespaces, as a question about a node needs. An account that may not gets those of its own.
-func (c *Cluster) Everywhere(ctx context.Context, own string) ([]*Set, error) {
+// SetsOfAllNamespaces reads the sets that a report about a node needs. If the user may not list all namespaces, it reads only the namespace
+// own.
+func (c *Cluster) SetsOfAllNamespaces(ctx context.Context, own string) ([]*Set, error) {
 	sets, _, err := c.Sets(ctx, "")
 	if apierrors.IsForbidden(err) {
-		c.Lack("other namespaces than %s: you may not list their sets", own)
+		c.NoteMissing("other namespaces than %s: you may not list their sets", own)
 		sets, _, err = c.Sets(ctx, own)
 	}
 	return sets, err
