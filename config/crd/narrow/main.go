@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// quantity has a whole exponent, and few digits: parsing takes time and memory by the value.
+	// quantity allows only a whole exponent and few digits, since the time and memory for parsing grow with the value.
 	quantity = `^(\+|-)?([0-9]{1,32}(\.[0-9]{0,32})?|\.[0-9]{1,32})([KMGTPE]i|[numkMGTPE]|[eE](\+|-)?[0-9]{1,2})?$`
 	// The format date-time checks the numbers of the date and the time. It also takes lower case, any separator before the
 	// fraction, and any offset. Go does not.
@@ -24,13 +24,13 @@ var microTimes = map[string]bool{"takenDownAt": true, "refusedAt": true}
 
 func main() {
 	for _, file := range os.Args[1:] {
-		if err := rewrite(file); err != nil {
+		if err := rewriteCRD(file); err != nil {
 			log.Fatalf("%s: %v", file, err)
 		}
 	}
 }
 
-func rewrite(file string) error {
+func rewriteCRD(file string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -39,28 +39,31 @@ func rewrite(file string) error {
 	if err := yaml.Unmarshal(text, &crd); err != nil {
 		return err
 	}
-	walk(crd, false)
-	if text, err = yaml.Marshal(crd); err != nil {
+	narrowAll(crd, false)
+	text, err = yaml.Marshal(crd)
+	if err != nil {
 		return err
 	}
 	return os.WriteFile(file, append([]byte("---\n"), text...), 0o644)
 }
 
-func walk(value any, micro bool) {
+// narrowAll narrows every schema within value. micro is true below a field of type MicroTime.
+func narrowAll(value any, micro bool) {
 	switch v := value.(type) {
 	case []any:
 		for _, item := range v {
-			walk(item, micro)
+			narrowAll(item, micro)
 		}
 	case map[string]any:
-		narrow(v, micro)
+		narrowSchema(v, micro)
 		for name, field := range v {
-			walk(field, micro || microTimes[name])
+			narrowAll(field, micro || microTimes[name])
 		}
 	}
 }
 
-func narrow(schema map[string]any, micro bool) {
+// narrowSchema adds the bounds or the pattern of the schema's Go type.
+func narrowSchema(schema map[string]any, micro bool) {
 	intOrString := schema["x-kubernetes-int-or-string"] == true
 	switch {
 	case intOrString && schema["pattern"] != nil:

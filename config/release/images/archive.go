@@ -28,7 +28,8 @@ func writeArchive(file string, i image) error {
 	}
 	packed := &bytes.Buffer{}
 	w := tar.NewWriter(packed)
-	if err := errors.Join(eachFile(dir, func(name string, content []byte) error { return addFile(w, name, 0o644, content) }), w.Close()); err != nil {
+	addToArchive := func(name string, content []byte) error { return addFile(w, name, 0o644, content) }
+	if err := errors.Join(eachFile(dir, addToArchive), w.Close()); err != nil {
 		return err
 	}
 	return os.WriteFile(file, packed.Bytes(), 0o644)
@@ -51,7 +52,7 @@ func writeLayout(dir string, i image) error {
 	return folder.WriteFile("manifest.json", manifest, 0o644)
 }
 
-// fullName is the name under which a node looks for the image. The library calls Docker Hub index.docker.io.
+// fullName returns the name under which a node looks for the image. The library calls Docker Hub index.docker.io.
 func fullName(ref name.Tag) string {
 	if ref.RegistryStr() == name.DefaultRegistry {
 		return "docker.io/" + ref.RepositoryStr() + ":" + ref.TagStr()
@@ -59,8 +60,8 @@ func fullName(ref name.Tag) string {
 	return ref.Name()
 }
 
-// dockerManifest is for Docker's classic image store, which reads only manifest.json (tarexport.Load in Moby) and keeps one
-// image for a tag. It gets the first architecture. containerd prefers the layout (archive.ImportIndex), and gets all.
+// dockerManifest returns manifest.json for Docker's classic image store, which reads only that file (tarexport.Load in Moby) and keeps one
+// image for a tag. It names the first architecture. containerd prefers the layout (archive.ImportIndex), and gets all.
 func dockerManifest(i image) ([]byte, error) {
 	index, err := i.index.IndexManifest()
 	if err != nil {
@@ -78,7 +79,7 @@ func dockerManifest(i image) ([]byte, error) {
 	return json.Marshal(tarball.Manifest{{Config: blob(manifest.Config), RepoTags: []string{i.ref.String()}, Layers: []string{blob(manifest.Layers[0])}}})
 }
 
-// addFile records no time and no owner, so that equal files give equal archives.
+// addFile adds a file to the archive without time or owner, so that equal files give equal archives.
 func addFile(w *tar.Writer, name string, mode int64, content []byte) error {
 	if err := w.WriteHeader(&tar.Header{Name: name, Mode: mode, Size: int64(len(content)), Typeflag: tar.TypeReg}); err != nil {
 		return err

@@ -88,13 +88,15 @@ func (c *chart) createManifest() error {
 	return err
 }
 
-// RawManifest is for remote.Put.
+// RawManifest returns the manifest, for remote.Put.
 func (c *chart) RawManifest() ([]byte, error) { return c.manifest, nil }
 
-// MediaType is for remote.Put.
+// MediaType returns the manifest's type, for remote.Put.
 func (c *chart) MediaType() (types.MediaType, error) { return types.OCIManifestSchema1, nil }
 
-func (c *chart) artifact() artifact { return artifact{ref: c.ref, digest: c.digest, upload: c.upload} }
+func (c *chart) asArtifact() artifact {
+	return artifact{ref: c.ref, digest: c.digest, upload: c.upload}
+}
 
 func (c *chart) upload() error {
 	login := remote.WithAuthFromKeychain(authn.DefaultKeychain)

@@ -21,35 +21,35 @@ const (
 
 // download is an archive with one command-line tool for one platform.
 type download struct {
-	program program
+	binary binary
 	// file is its name in the release's folder, and sum its SHA-256 in hex.
 	file, sum string
 }
 
 // writeDownloads packs each command-line tool with the license. A release page has no folders, so the name has the platform.
-func writeDownloads(dir string, programs []program, out io.Writer) ([]download, error) {
+func writeDownloads(dir string, binaries []binary, out io.Writer) ([]download, error) {
 	var downloads []download
-	for _, p := range programs {
+	for _, p := range binaries {
 		tool := strings.TrimSuffix(p.name(), ".exe")
 		if tool != pluginName && tool != "acm" {
 			continue
 		}
-		packed, err := packProgram(dir, p)
+		packed, err := packBinary(dir, p)
 		if err != nil {
 			return nil, fmt.Errorf("packing %s: %w", p.path, err)
 		}
-		file := fmt.Sprintf("%s-%s-%s.tar.gz", tool, p.system(), p.architecture())
+		file := fmt.Sprintf("%s-%s-%s.tar.gz", tool, p.goOS(), p.goArch())
 		if err := os.WriteFile(filepath.Join(dir, file), packed, 0o644); err != nil {
 			return nil, err
 		}
 		fmt.Fprintf(out, "%s: %s\n", file, p.path)
-		downloads = append(downloads, download{program: p, file: file, sum: fmt.Sprintf("%x", sha256.Sum256(packed))})
+		downloads = append(downloads, download{binary: p, file: file, sum: fmt.Sprintf("%x", sha256.Sum256(packed))})
 	}
 	return downloads, nil
 }
 
-func packProgram(dir string, p program) ([]byte, error) {
-	binary, err := os.ReadFile(filepath.Join(dir, p.path))
+func packBinary(dir string, p binary) ([]byte, error) {
+	content, err := os.ReadFile(filepath.Join(dir, p.path))
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func packProgram(dir string, p program) ([]byte, error) {
 		return nil, err
 	}
 	return compressedTar(func(w *tar.Writer) error {
-		return errors.Join(addFile(w, p.name(), 0o755, binary), addFile(w, licenseFile, 0o644, license))
+		return errors.Join(addFile(w, p.name(), 0o755, content), addFile(w, licenseFile, 0o644, license))
 	})
 }
 

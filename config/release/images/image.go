@@ -22,16 +22,16 @@ import (
 // nobody is the user and group that the Deployments in config/ run as, unless the cluster gives others. runAsNonRoot needs a number.
 const nobody = "65532:65532"
 
-// image holds one program and nothing else, for each architecture.
+// image contains one binary and nothing else, for each architecture.
 type image struct {
 	ref      name.Tag
 	index    v1.ImageIndex
 	digest   v1.Hash
-	programs []program
+	binaries []binary
 }
 
-func newImage(o options, programName string, programs []program) (image, error) {
-	ref, err := name.NewTag(fmt.Sprintf("%s/%s:%s", o.repository, programName, o.tag))
+func newImage(o options, binaryName string, binaries []binary) (image, error) {
+	ref, err := name.NewTag(fmt.Sprintf("%s/%s:%s", o.repository, binaryName, o.tag))
 	if o.repository == "" {
 		err = errors.New("the repository is empty")
 	}
@@ -39,27 +39,27 @@ func newImage(o options, programName string, programs []program) (image, error) 
 		return image{}, fmt.Errorf("repository %q and tag %q: %w; write them as registry.example.com/assent and 1.2.3", o.repository, o.tag, err)
 	}
 	i := image{ref: ref, index: empty.Index}
-	for _, p := range programs {
-		if p.name() != programName || p.system() != "linux" {
+	for _, p := range binaries {
+		if p.name() != binaryName || p.goOS() != "linux" {
 			continue
 		}
 		one, err := imageOf(o, p)
 		if err != nil {
 			return image{}, fmt.Errorf("packing %s: %w", p.path, err)
 		}
-		platform := &v1.Platform{OS: "linux", Architecture: p.architecture()}
+		platform := &v1.Platform{OS: "linux", Architecture: p.goArch()}
 		i.index = mutate.AppendManifests(i.index, mutate.IndexAddendum{Add: one, Descriptor: v1.Descriptor{Platform: platform}})
-		i.programs = append(i.programs, p)
+		i.binaries = append(i.binaries, p)
 	}
-	if len(i.programs) == 0 {
-		return image{}, fmt.Errorf("there is no %s: build it first", filepath.Join(o.dir, "linux-*", programName))
+	if len(i.binaries) == 0 {
+		return image{}, fmt.Errorf("there is no %s: build it first", filepath.Join(o.dir, "linux-*", binaryName))
 	}
 	i.digest, err = i.index.Digest()
 	return i, err
 }
 
-// imageOf runs the program, at /<its name>.
-func imageOf(o options, p program) (v1.Image, error) {
+// imageOf returns an image that runs the binary, at /<its name>.
+func imageOf(o options, p binary) (v1.Image, error) {
 	layer, err := layerOf(filepath.Join(o.dir, p.path))
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func imageOf(o options, p program) (v1.Image, error) {
 		config.Labels = map[string]string{"org.opencontainers.image.version": o.version}
 	}
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	base, err = mutate.ConfigFile(base, &v1.ConfigFile{OS: "linux", Architecture: p.architecture(), Config: config, RootFS: v1.RootFS{Type: "layers"}})
+	base, err = mutate.ConfigFile(base, &v1.ConfigFile{OS: "linux", Architecture: p.goArch(), Config: config, RootFS: v1.RootFS{Type: "layers"}})
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func writeKrewManifest(o options, downloads []download) error {
 		if o.downloadURL != "" {
 			uri = strings.TrimSuffix(o.downloadURL, "/") + "/" + d.file
 		}
-		platforms = fmt.Appendf(platforms, krewPlatform, d.program.system(), d.program.architecture(), uri, d.sum, d.program.name())
+		platforms = fmt.Appendf(platforms, krewPlatform, d.binary.goOS(), d.binary.goArch(), uri, d.sum, d.binary.name())
 	}
 	if len(platforms) == 0 {
 		return fmt.Errorf("there is no %s: build it first", filepath.Join(o.dir, "*", pluginName))

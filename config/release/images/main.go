@@ -1,5 +1,5 @@
-// Command images packs programs into container images, without a container engine. For a release it also packs the chart and
-// the command-line tools, and writes the krew manifest, the bill of materials and the checksums. The same programs give the same bytes.
+// Command images packs binaries into container images, without a container engine. For a release it also packs the chart and
+// the command-line tools, and writes the krew manifest, the bill of materials and the checksums. The same binaries give the same bytes.
 package main
 
 import (
@@ -18,7 +18,7 @@ type options struct {
 	dir, repository, tag, version string
 	downloadURL                   string
 	release, push                 bool
-	// names of the programs that get an image.
+	// names are the binaries that get an image.
 	names []string
 }
 
@@ -53,13 +53,13 @@ func run(o options, out io.Writer) error {
 	if err := checkDownloadURL(o.downloadURL); err != nil {
 		return err
 	}
-	programs, err := readPrograms(o.dir)
+	binaries, err := readBinaries(o.dir)
 	if err != nil {
 		return err
 	}
 	var images []image
 	for _, name := range o.names {
-		i, err := newImage(o, name, programs)
+		i, err := newImage(o, name, binaries)
 		if err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func run(o options, out io.Writer) error {
 	}
 	artifacts := artifactsOf(images)
 	if o.release {
-		artifacts, err = writeRelease(o, programs, images, out)
+		artifacts, err = writeRelease(o, binaries, images, out)
 		if err != nil {
 			return err
 		}

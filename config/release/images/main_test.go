@@ -147,5 +147,5 @@ func TestAReleaseOfATinyProgram(t *testing.T) {
 }
 
 func TestAPackageURLEncodesAPlus(t *testing.T) {
-	require.Equal(t, "pkg:golang/example.com/old@v2.0.0%2Bincompatible", library("example.com/old", "v2.0.0+incompatible").PackageURL)
+	require.Equal(t, "pkg:golang/example.com/old@v2.0.0%2Bincompatible", libraryComponent("example.com/old", "v2.0.0+incompatible").PackageURL)
 }

@@ -13,13 +13,13 @@ import (
 )
 
 func main() {
-	if err := validate(os.Args[1:], os.Stdout); err != nil {
+	if err := validateBundle(os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "olm:", err)
 		os.Exit(1)
 	}
 }
 
-func validate(args []string, out io.Writer) error {
+func validateBundle(args []string, out io.Writer) error {
 	if len(args) != 1 {
 		return errors.New("name one folder: the one with manifests/ and metadata/")
 	}

@@ -31,9 +31,9 @@ var bundleAnnotations = map[string]string{
 	"operators.operatorframework.io.bundle.channel.default.v1": "candidate",
 }
 
-// bundle is the OLM bundle, and beside it the objects that OLM cannot install safely.
-func bundle(root string, o Options) (files, error) {
-	objects, err := overlay{Options: o, layer: "all", component: "guards/olm"}.build(root)
+// renderOLMBundle returns the OLM bundle, and prerequisites.yaml with the objects that OLM cannot install safely.
+func renderOLMBundle(root string, o Options) (files, error) {
+	objects, err := overlay{Options: o, layer: "all", component: "guards/olm"}.buildObjects(root)
 	if err != nil {
 		return nil, err
 	}
@@ -53,18 +53,18 @@ func bundle(root string, o Options) (files, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := files{"metadata/annotations.yaml": string(annotations), "bundle.Dockerfile": dockerfile()}
+	f := files{"metadata/annotations.yaml": string(annotations), "bundle.Dockerfile": bundleDockerfile()}
 	for _, each := range manifests {
 		each.SetNamespace("") // OLM sets that of the Subscription.
-		if err := f.add("manifests", each); err != nil {
+		if err := f.addObject("manifests", each); err != nil {
 			return nil, err
 		}
 	}
-	f["prerequisites.yaml"], err = documents(beside...)
+	f["prerequisites.yaml"], err = marshalDocuments(beside...)
 	return f, err
 }
 
-func dockerfile() string {
+func bundleDockerfile() string {
 	lines := []string{"FROM scratch"}
 	for _, key := range slices.Sorted(maps.Keys(bundleAnnotations)) {
 		lines = append(lines, fmt.Sprintf("LABEL %s=%s", key, bundleAnnotations[key]))

@@ -52,13 +52,14 @@ const keptSetting = "- expression: {{ include \"assent.setting\" `$3` | default 
 // fromNodes lets an operator in the host's network reach the ACM, as config/components/host-network does.
 const fromNodes = "  ingress:\n{{- if .Values.hostNetwork }}\n  - ports: [{port: grpc}]\n{{- end }}\n"
 
-func chart(root string, o Options) (files, error) {
-	f := files{"Chart.yaml": fmt.Sprintf(chartFile, o.semver(), o.Version)}
+// renderChart returns the files of the Helm chart.
+func renderChart(root string, o Options) (files, error) {
+	f := files{"Chart.yaml": fmt.Sprintf(chartFile, o.plainVersion(), o.Version)}
 	var deployments []*object
-	// The kinds are templates, since Helm never upgrades those in crds/. They outlive the release, and so do the guards
+	// The CRDs are templates, since Helm never upgrades those in crds/. They outlive the release, and so do the admission policies
 	// that need no operator.
 	for layer, kept := range map[string]bool{"crd": true, "guards": true, "default": false} {
-		objects, err := overlay{Options: o, layer: layer, namespace: someNamespace}.build(root)
+		objects, err := overlay{Options: o, layer: layer, namespace: someNamespace}.buildObjects(root)
 		if err != nil {
 			return nil, err
 		}
@@ -69,11 +70,13 @@ func chart(root string, o Options) (files, error) {
 			switch {
 			case each.GetKind() == "Namespace": // Helm stores the release in the namespace, so the namespace has to exist first.
 			case each.GetKind() == "Deployment":
-				deployments, err = append(deployments, each), f.add("deployments", each)
+				deployments = append(deployments, each)
+				err = f.addObject("deployments", each)
 			case kept && !isSuspendable(each):
-				err = errors.Join(unstructured.SetNestedField(each.Object, "keep", "metadata", "annotations", resourcePolicy), f.add("templates", each))
+				err = unstructured.SetNestedField(each.Object, "keep", "metadata", "annotations", resourcePolicy)
+				err = errors.Join(err, f.addObject("templates", each))
 			default:
-				err = f.add("templates", each)
+				err = f.addObject("templates", each)
 			}
 			if err != nil {
 				return nil, err
@@ -87,18 +90,18 @@ func chart(root string, o Options) (files, error) {
 	}
 	f["templates/assent-acm.networkpolicy.yaml"] = strings.Replace(f["templates/assent-acm.networkpolicy.yaml"], "  ingress:\n", fromNodes, 1)
 	var errValues, errSchema, errReadme error
-	f["values.yaml"], errValues = values(o, deployments)
+	f["values.yaml"], errValues = renderValues(o, deployments)
 	f["values.schema.json"], errSchema = valuesSchema()
-	f["README.md"], errReadme = readme(o, f["values.yaml"])
+	f["README.md"], errReadme = renderReadme(o, f["values.yaml"])
 	err := errors.Join(errValues, errSchema, errReadme, f.addMonitoring(root, o), f.addTemplates())
 	f.applyConventions()
 	return f, err
 }
 
 func (f files) addMonitoring(root string, o Options) error {
-	objects, err := overlay{Options: o, component: "monitoring"}.build(root)
+	objects, err := overlay{Options: o, component: "monitoring"}.buildObjects(root)
 	for _, each := range objects {
-		err = errors.Join(err, f.add("monitoring", each))
+		err = errors.Join(err, f.addObject("monitoring", each))
 	}
 	return err
 }
@@ -108,7 +111,8 @@ func (f files) addTemplates() error {
 	for _, e := range entries {
 		name := "templates/" + e.Name()
 		text, errRead := templates.ReadFile(name)
-		f[name], err = string(text), errors.Join(err, errRead)
+		f[name] = string(text)
+		err = errors.Join(err, errRead)
 	}
 	return err
 }

@@ -42,7 +42,7 @@ func TestHelmRendersWhatKubectlBuilds(t *testing.T) {
 	requireSame(t, without(s.built(), "Namespace"), s.rendered("--namespace assent-system"))
 
 	// Without quotes, YAML would read this namespace as false.
-	other, err := overlay{Options: Options{Version: "1.2.3", Repository: "localhost:5000", Tag: "7"}, layer: "all", namespace: "no"}.build(root)
+	other, err := overlay{Options: Options{Version: "1.2.3", Repository: "localhost:5000", Tag: "7"}, layer: "all", namespace: "no"}.buildObjects(root)
 	require.NoError(t, err)
 	requireSame(t, without(other, "Namespace"), s.rendered("--namespace no --set-string image.repository=localhost:5000,image.tag=7"))
 

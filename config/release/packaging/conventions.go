@@ -45,7 +45,7 @@ func conventionalSchema() fields {
 	texts := schemaOf(reflect.TypeFor[map[string]string]())
 	return fields{
 		"replicas":          replicasSchema,
-		"crds":              closed(fields{"enabled": fields{"type": "boolean"}}),
+		"crds":              closedObject(fields{"enabled": fields{"type": "boolean"}}),
 		"commonLabels":      texts,
 		"commonAnnotations": texts,
 		"podLabels":         texts,
@@ -58,11 +58,11 @@ func conventionalSchema() fields {
 }
 
 func imageSchema() fields {
-	digest := matching(`^(sha256:[0-9a-f]{64})?$`)
-	digests := closed(fields{"operator": digest, "acm": digest})
+	digest := stringMatching(`^(sha256:[0-9a-f]{64})?$`)
+	digests := closedObject(fields{"operator": digest, "acm": digest})
 	digests["type"] = []string{"object", "string"} // assent.image refuses a string, and says what to write instead
-	image := closed(fields{
-		"repository": matching("."), "tag": matching("."), "digest": digests,
+	image := closedObject(fields{
+		"repository": stringMatching("."), "tag": stringMatching("."), "digest": digests,
 		"pullPolicy": fields{"enum": []string{"", "Always", "IfNotPresent", "Never"}},
 	})
 	image["required"] = []string{"repository", "tag"}

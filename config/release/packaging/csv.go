@@ -16,7 +16,8 @@ import (
 
 const (
 	// userKind and policyKind are the CRDs that people write.
-	userKind, policyKind = "LiStatefulSet", "Policy"
+	userKind   = "LiStatefulSet"
+	policyKind = "Policy"
 
 	description = summary + `. Before a pod goes, the operator asks a Rego policy, which knows who leads, who votes and who has caught up.
 
@@ -28,7 +29,7 @@ policies, the webhooks and the Secrets. The pods do not start without it.
 type fields = map[string]any
 
 // withClusterServiceVersion replaces Deployments, service accounts and their cluster-wide rights by a
-// ClusterServiceVersion, from which OLM makes them again.
+// ClusterServiceVersion, from which OLM recreates them.
 //
 // Roles and RoleBindings stay manifests. OLM would grant spec.install.spec.permissions in every namespace, and with
 // them the right to write every Lease of the cluster.
@@ -46,11 +47,11 @@ func withClusterServiceVersion(root string, objects []*object, o Options) ([]*ob
 			manifests = append(manifests, each)
 		}
 	}
-	owned, internal, err := ownedKinds(objects)
+	owned, internal, err := ownedCRDs(objects)
 	if err != nil {
 		return nil, err
 	}
-	examples, err := example(root)
+	examples, err := almExamples(root)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func withClusterServiceVersion(root string, objects []*object, o Options) ([]*ob
 		"apiVersion": "operators.coreos.com/v1alpha1",
 		"kind":       "ClusterServiceVersion",
 		"metadata": fields{
-			"name":   "assent.v" + strings.ToLower(o.semver()),
+			"name":   "assent.v" + strings.ToLower(o.plainVersion()),
 			"labels": fields{versionLabel: o.Version},
 			"annotations": fields{
 				// The next level, Seamless Upgrades, needs a test in which OLM upgrades the operator.
@@ -68,7 +69,7 @@ func withClusterServiceVersion(root string, objects []*object, o Options) ([]*ob
 				"description":    summary,
 				"containerImage": operator,
 				"alm-examples":   examples,
-				"olm.skipRange":  "<" + o.semver(),
+				"olm.skipRange":  "<" + o.plainVersion(),
 
 				"operatorframework.io/suggested-namespace":        "assent-system",
 				"operators.operatorframework.io/internal-objects": `["` + strings.Join(internal, `","`) + `"]`,
@@ -78,7 +79,7 @@ func withClusterServiceVersion(root string, objects []*object, o Options) ([]*ob
 			"displayName":    "Assent",
 			"description":    description,
 			"provider":       fields{"name": "Assent"},
-			"version":        o.semver(),
+			"version":        o.plainVersion(),
 			"maturity":       "alpha",
 			"minKubeVersion": oldestVersion,
 			"relatedImages":  []fields{{"name": "operator", "image": operator}, {"name": "acm", "image": o.Repository + "/acm:" + o.Tag}},
@@ -92,9 +93,9 @@ func withClusterServiceVersion(root string, objects []*object, o Options) ([]*ob
 	}}), nil
 }
 
-// takeClusterPermissions gives the rules of each ClusterRole that is bound to a service account, and the objects
-// without these roles, bindings and accounts.
-func takeClusterPermissions(objects []*object) (permissions []fields, rest []*object, err error) {
+// takeClusterPermissions returns the rules of each ClusterRole that is bound to a service account, and the objects without these roles,
+// bindings and accounts.
+func takeClusterPermissions(objects []*object) (permissions []fields, remaining []*object, err error) {
 	find := func(kind, name string) int {
 		return slices.IndexFunc(objects, func(o *object) bool { return o.GetKind() == kind && o.GetName() == name })
 	}
@@ -108,24 +109,27 @@ func takeClusterPermissions(objects []*object) (permissions []fields, rest []*ob
 			return nil, nil, fmt.Errorf("reading ClusterRoleBinding %s: %w", each.GetName(), err)
 		}
 		for _, subject := range binding.Subjects {
-			role, account := find("ClusterRole", binding.RoleRef.Name), find(subject.Kind, subject.Name)
+			role := find("ClusterRole", binding.RoleRef.Name)
+			account := find(subject.Kind, subject.Name)
 			if role < 0 || account < 0 {
 				return nil, nil, fmt.Errorf("ClusterRoleBinding %s binds %s to %s: for OLM, both have to be in config/", binding.Name, binding.RoleRef.Name, subject.Name)
 			}
 			permissions = append(permissions, fields{"serviceAccountName": subject.Name, "rules": objects[role].Object["rules"]})
-			taken[i], taken[role], taken[account] = true, true, true
+			taken[i] = true
+			taken[role] = true
+			taken[account] = true
 		}
 	}
 	for i, each := range objects {
 		if !taken[i] {
-			rest = append(rest, each)
+			remaining = append(remaining, each)
 		}
 	}
-	return permissions, rest, nil
+	return permissions, remaining, nil
 }
 
-// ownedKinds describes the CRDs, and names those that a catalog should not offer to people.
-func ownedKinds(objects []*object) (owned []fields, internal []string, err error) {
+// ownedCRDs describes the CRDs, and names those that a catalog should not offer to people.
+func ownedCRDs(objects []*object) (owned []fields, internal []string, err error) {
 	for _, each := range objects {
 		if each.GetKind() != "CustomResourceDefinition" {
 			continue
@@ -147,8 +151,8 @@ func ownedKinds(objects []*object) (owned []fields, internal []string, err error
 	return owned, internal, nil
 }
 
-// example is the set of config/samples/default.yaml and a Policy, as the JSON list that catalogs show.
-func example(root string) (string, error) {
+// almExamples returns the set of config/samples/default.yaml and a Policy, as the JSON list that catalogs show.
+func almExamples(root string) (string, error) {
 	path := filepath.Join(root, "config", "samples", "default.yaml")
 	text, err := os.ReadFile(path)
 	if err != nil {

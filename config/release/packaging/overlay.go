@@ -28,13 +28,14 @@ type overlay struct {
 	component, namespace string
 }
 
-func (o overlay) build(root string) ([]*object, error) {
+// buildObjects runs kustomize on the overlay, and returns the objects.
+func (o overlay) buildObjects(root string) ([]*object, error) {
 	dir, err := os.MkdirTemp("", "assent-packaging-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	config, err := relative(dir, filepath.Join(root, "config"))
+	config, err := relativePath(dir, filepath.Join(root, "config"))
 	if err != nil {
 		return nil, fmt.Errorf("finding config/, which is in the root of the repository: %w", err)
 	}
@@ -49,8 +50,8 @@ func (o overlay) build(root string) ([]*object, error) {
 	if o.component != "" {
 		k.Components = []string{filepath.Join(config, o.component)}
 	}
-	for _, program := range []string{"operator", "acm"} {
-		k.Images = append(k.Images, types.Image{Name: "assent/" + program, NewName: o.Repository + "/" + program, NewTag: o.Tag})
+	for _, binary := range []string{"operator", "acm"} {
+		k.Images = append(k.Images, types.Image{Name: "assent/" + binary, NewName: o.Repository + "/" + binary, NewTag: o.Tag})
 	}
 	text, err := yaml.Marshal(k)
 	if err != nil {
@@ -59,11 +60,11 @@ func (o overlay) build(root string) ([]*object, error) {
 	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), text, 0o600); err != nil {
 		return nil, err
 	}
-	return kustomize(dir)
+	return runKustomize(dir)
 }
 
-// kustomize builds a folder. Namespaces and CRDs come first, since kubectl applies a file from top to bottom.
-func kustomize(dir string) ([]*object, error) {
+// runKustomize builds a folder. Namespaces and CRDs come first, since kubectl applies a file from top to bottom.
+func runKustomize(dir string) ([]*object, error) {
 	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
 	if err != nil {
 		return nil, err
@@ -85,23 +86,24 @@ func kustomize(dir string) ([]*object, error) {
 	return objects, nil
 }
 
-// relative is the way between two folders. kustomize refuses an absolute path, and resolves links first.
-func relative(from, to string) (string, error) {
+// relativePath returns the path from one folder to another, with links resolved. kustomize refuses an absolute path, and resolves links first.
+func relativePath(from, to string) (string, error) {
 	ends := []string{from, to}
 	for i := range ends {
 		absolute, err := filepath.Abs(ends[i])
 		if err != nil {
 			return "", err
 		}
-		if ends[i], err = filepath.EvalSymlinks(absolute); err != nil {
+		ends[i], err = filepath.EvalSymlinks(absolute)
+		if err != nil {
 			return "", err
 		}
 	}
 	return filepath.Rel(ends[0], ends[1])
 }
 
-// documents is the text of a YAML file.
-func documents(objects ...*object) (string, error) {
+// marshalDocuments returns the objects as the text of one YAML file.
+func marshalDocuments(objects ...*object) (string, error) {
 	var texts []string
 	for _, o := range objects {
 		text, err := yaml.Marshal(o.Object)
@@ -113,13 +115,13 @@ func documents(objects ...*object) (string, error) {
 	return strings.Join(texts, "---\n"), nil
 }
 
-// add gives an object a file of its own in a folder.
-func (f files) add(folder string, o *object) error {
+// addObject adds a file of its own for the object, in a folder.
+func (f files) addObject(folder string, o *object) error {
 	name := fmt.Sprintf("%s/%s.%s.yaml", folder, o.GetName(), strings.ToLower(o.GetKind()))
 	if _, taken := f[name]; taken {
 		return fmt.Errorf("two objects are %s %s: give one of them another name", o.GetKind(), o.GetName())
 	}
-	text, err := documents(o)
+	text, err := marshalDocuments(o)
 	f[name] = text
 	return err
 }

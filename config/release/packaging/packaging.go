@@ -25,7 +25,7 @@ var (
 	tagPattern        = regexp.MustCompile(`^\w[\w.-]{0,127}$`)
 )
 
-func (o Options) check() error {
+func (o Options) validate() error {
 	if _, err := version.ParseSemantic(o.Version); err != nil {
 		return fmt.Errorf("version %q: Helm and OLM need a semantic version, such as 1.2.3 or v1.2.3-rc.1", o.Version)
 	}
@@ -41,42 +41,42 @@ func (o Options) check() error {
 	return nil
 }
 
-// semver is the version as Helm and OLM want it.
-func (o Options) semver() string { return strings.TrimPrefix(o.Version, "v") }
+// plainVersion returns the version without a leading v, as Helm and OLM require.
+func (o Options) plainVersion() string { return strings.TrimPrefix(o.Version, "v") }
 
 // files are texts by their paths.
 type files map[string]string
 
-// Write makes install.yaml, chart/ and olm/ in dir from the repository in root. It replaces these three and leaves the
-// rest of dir alone. The same tree and options give the same bytes.
+// Write creates install.yaml, chart/ and olm/ in dir from the repository in root. It replaces these three and leaves the rest of dir alone.
+// The same tree and options give the same bytes.
 func Write(root, dir string, o Options) error {
-	if err := o.check(); err != nil {
+	if err := o.validate(); err != nil {
 		return err
 	}
-	for name, render := range map[string]func(string, Options) (files, error){"install.yaml": oneFile, "chart": chart, "olm": bundle} {
+	for name, render := range map[string]func(string, Options) (files, error){"install.yaml": renderInstallYAML, "chart": renderChart, "olm": renderOLMBundle} {
 		rendered, err := render(root, o)
 		if err != nil {
 			return fmt.Errorf("creating %s: %w", name, err)
 		}
-		if err := rendered.replace(filepath.Join(dir, name)); err != nil {
+		if err := rendered.writeTo(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// oneFile is config/all. Its only path is empty: the package is the file.
-func oneFile(root string, o Options) (files, error) {
-	objects, err := overlay{Options: o, layer: "all"}.build(root)
+// renderInstallYAML returns config/all as one file. Its path is empty, since the package is the file itself.
+func renderInstallYAML(root string, o Options) (files, error) {
+	objects, err := overlay{Options: o, layer: "all"}.buildObjects(root)
 	if err != nil {
 		return nil, err
 	}
-	text, err := documents(objects...)
+	text, err := marshalDocuments(objects...)
 	return files{"": text}, err
 }
 
-// replace removes what is at target first: a manifest of an earlier run would be installed too.
-func (f files) replace(target string) error {
+// writeTo writes the files to target. It removes what is there first, since a manifest of an earlier run would be installed too.
+func (f files) writeTo(target string) error {
 	if err := os.RemoveAll(target); err != nil {
 		return err
 	}

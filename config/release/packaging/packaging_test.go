@@ -60,7 +60,7 @@ func TestTheOneFileHasWhatKubectlBuildsAndTheVersionOutsideSelectors(t *testing.
 			unstructured.RemoveNestedField(o.Object, "spec", "template", "metadata")
 		}
 		unstructured.RemoveNestedField(o.Object, "metadata")
-		rest, err := documents(o)
+		rest, err := marshalDocuments(o)
 		require.NoError(t, err)
 		require.NotContains(t, rest, versionLabel, "a %s has the version elsewhere", o.GetKind())
 	}

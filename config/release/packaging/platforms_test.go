@@ -11,9 +11,9 @@ import (
 
 // OpenShift gives each namespace a range of IDs, and refuses a pod that names one outside it.
 func TestThePodsNameNoUserOrGroup(t *testing.T) {
-	objects, err := overlay{Options: release, layer: "all"}.build(root)
+	objects, err := overlay{Options: release, layer: "all"}.buildObjects(root)
 	require.NoError(t, err)
-	text, err := documents(objects...)
+	text, err := marshalDocuments(objects...)
 	require.NoError(t, err)
 	require.Contains(t, text, "runAsNonRoot: true")
 	require.Empty(t, regexp.MustCompile(`(runAsUser|runAsGroup|fsGroup): \d+`).FindAllString(text, -1))

@@ -49,7 +49,7 @@ func podValuesText(pods map[string]podValues) (string, error) {
 	return text, nil
 }
 
-// emptyForNil makes a list [] and a map {}, which show the user what to write.
+// emptyForNil returns [] for a nil list and {} for a nil map, which show the user what to write.
 func emptyForNil(value reflect.Value) any {
 	switch {
 	case value.Kind() == reflect.Slice && value.IsNil():

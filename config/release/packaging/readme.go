@@ -29,14 +29,14 @@ Helm refuses a value that is not listed here.
 |---|---|---|
 %[3]s`
 
-// readme returns the chart's README. Its table comes from values.yaml, so that the two cannot differ.
-func readme(o Options, values string) (string, error) {
+// renderReadme returns the chart's README. Its table comes from values.yaml, so that the two cannot differ.
+func renderReadme(o Options, values string) (string, error) {
 	var document yaml.Node
 	if err := yaml.Unmarshal([]byte(values), &document); err != nil {
 		return "", fmt.Errorf("reading values.yaml: %w", err)
 	}
 	rows, err := valueRows(document.Content[0], "", "")
-	return fmt.Sprintf(readmeFile, o.Repository+"/charts/assent", o.semver(), strings.Join(rows, "")), err
+	return fmt.Sprintf(readmeFile, o.Repository+"/charts/assent", o.plainVersion(), strings.Join(rows, "")), err
 }
 
 // valueRows returns a table row for each value of a mapping. A value without a comment has that of its parent.

@@ -8,7 +8,7 @@ import (
 )
 
 func TestReadmeListsEachValueWithItsComment(t *testing.T) {
-	text, err := readme(Options{Version: "v1.2.3", Repository: "registry.example.com/assent"}, `# Two lines,
+	text, err := renderReadme(Options{Version: "v1.2.3", Repository: "registry.example.com/assent"}, `# Two lines,
 # with <NAME> | *.
 first: []
 second: "a|b"

@@ -66,7 +66,7 @@ func (s *shell) withPackages() *shell {
 
 // run returns what the script printed. Its complaints are in the error.
 func (s *shell) run(script string, input ...*object) (string, error) {
-	text, err := documents(input...)
+	text, err := marshalDocuments(input...)
 	if err != nil {
 		return "", err
 	}

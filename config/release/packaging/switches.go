@@ -23,12 +23,12 @@ excludeNamespaces: []
 `
 
 var (
-	evictionSchema   = closed(fields{"unanswered": fields{"enum": []string{"Refuse", "PDB"}}})
-	namespacesSchema = fields{"type": "array", "items": matching(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)}
+	evictionSchema   = closedObject(fields{"unanswered": fields{"enum": []string{"Refuse", "PDB"}}})
+	namespacesSchema = fields{"type": "array", "items": stringMatching(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)}
 )
 
-// podHolders are the admission policies that config/components/exclude-namespaces changes.
-var podHolders = []string{"assent-evictions", "assent-guarded-evictions", "assent-guarded-pods", "assent-targeted-pods"}
+// podAdmissionPolicies are the admission policies that config/components/exclude-namespaces changes.
+var podAdmissionPolicies = []string{"assent-evictions", "assent-guarded-evictions", "assent-guarded-pods", "assent-targeted-pods"}
 
 // Placeholders, which markSwitches writes into objects, and switchTemplates replaces in their text.
 const (
@@ -54,7 +54,7 @@ func markSwitches(objects []*object) error {
 		switch {
 		case isSuspendable(o):
 			failed = append(failed, unstructured.SetNestedField(o.Object, someActions, "spec", "validationActions"))
-		case o.GetKind() == "ValidatingAdmissionPolicy" && slices.Contains(podHolders, o.GetName()):
+		case o.GetKind() == "ValidatingAdmissionPolicy" && slices.Contains(podAdmissionPolicies, o.GetName()):
 			constraints, _, err := unstructured.NestedFieldNoCopy(o.Object, "spec", "matchConstraints")
 			failed = append(failed, err, markSelector(constraints))
 		case strings.HasSuffix(o.GetKind(), "WebhookConfiguration"):

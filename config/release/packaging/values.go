@@ -73,8 +73,8 @@ console:
 
 %s`
 
-// values is values.yaml, with the defaults that the Deployments have.
-func values(o Options, deployments []*object) (string, error) {
+// renderValues returns values.yaml, with the defaults that the Deployments have.
+func renderValues(o Options, deployments []*object) (string, error) {
 	pods := map[string]podValues{}
 	replicas := int32(0)
 	for _, each := range deployments {
@@ -92,52 +92,54 @@ func values(o Options, deployments []*object) (string, error) {
 	return fmt.Sprintf(valuesFile, o.Repository, o.Tag, fmt.Sprintf(conventionalValues, replicas)+text), err
 }
 
-// valuesSchema refuses a misspelled value, which Helm would ignore, and a number as the tag, since 1.10 would become 1.1.
-// A parent chart passes global, and may switch this chart with enabled.
+// valuesSchema returns values.schema.json. It rejects a misspelled value, which Helm would ignore, and a number as the tag, since 1.10 would
+// become 1.1. A parent chart passes global, and may switch this chart with enabled.
 func valuesSchema() (string, error) {
-	flag, pod := fields{"type": "boolean"}, schemaOf(reflect.TypeFor[podValues]())
+	flag := fields{"type": "boolean"}
+	pod := schemaOf(reflect.TypeFor[podValues]())
 	pod["properties"].(fields)["replicas"] = replicasSchema
 	const pathElement = `\.?[\w-][\w.-]*`
-	source := closed(fields{
-		"configMap": matching(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`),
+	source := closedObject(fields{
+		"configMap": stringMatching(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`),
 		"files": fields{
 			"type": "object", "required": []string{".manifest"},
-			"propertyNames": matching("^" + pathElement + "(/" + pathElement + ")*$"), "additionalProperties": fields{"type": "string"},
+			"propertyNames": stringMatching("^" + pathElement + "(/" + pathElement + ")*$"), "additionalProperties": fields{"type": "string"},
 		},
 	})
 	source["oneOf"] = []fields{{"required": []string{"files"}}, {"required": []string{"configMap"}}}
 	properties := fields{
 		"global": fields{"type": "object"}, "enabled": flag, "image": imageSchema(), "operator": pod, "acm": pod,
 		// The name becomes part of a volume's, which has at most 63 characters.
-		"bundles": fields{"type": "object", "propertyNames": matching(`^[a-z]([a-z0-9_]{0,50}[a-z0-9])?$`), "additionalProperties": source},
+		"bundles": fields{"type": "object", "propertyNames": stringMatching(`^[a-z]([a-z0-9_]{0,50}[a-z0-9])?$`), "additionalProperties": source},
 		"floor":   fields{"type": "string"},
 		// No comma, which would begin another entry, and no $(VARIABLE), which the kubelet would expand.
-		"reach": fields{"type": "array", "items": matching(`^((\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:.]+\]):[0-9]{1,5}$`)},
-		"monitoring": closed(fields{
+		"reach": fields{"type": "array", "items": stringMatching(`^((\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:.]+\]):[0-9]{1,5}$`)},
+		"monitoring": closedObject(fields{
 			"enabled": flag, "labels": schemaOf(reflect.TypeFor[map[string]string]()),
 			"runbookURL": fields{"type": "string", "pattern": `^(https?://[^\s#]+)?$`},
 		}),
-		"console":    closed(fields{"enabled": flag}),
+		"console":    closedObject(fields{"enabled": flag}),
 		"podSecrets": flag, "lastNode": flag, "hostNetwork": flag, "rebuild": flag,
 		"suspended": flag, "eviction": evictionSchema, "excludeNamespaces": namespacesSchema,
-		"drainUnseenAfter": matching(`^([0-9]+[hms])*$`),
-		"drainers":         fields{"type": "array", "items": matching(`^[^$]+$`)},
-		"neverHold":        fields{"type": "array", "items": matching(`^[!-~]([ -~]*[!-~])?$`)},
+		"drainUnseenAfter": stringMatching(`^([0-9]+[hms])*$`),
+		"drainers":         fields{"type": "array", "items": stringMatching(`^[^$]+$`)},
+		"neverHold":        fields{"type": "array", "items": stringMatching(`^[!-~]([ -~]*[!-~])?$`)},
 		"webhookPort":      fields{"type": "integer", "minimum": 1024, "maximum": 65535},
 		"imagePullSecrets": schemaOf(reflect.TypeFor[[]corev1.LocalObjectReference]()),
 	}
 	maps.Copy(properties, conventionalSchema())
-	text, err := json.MarshalIndent(closed(properties), "", " ")
+	text, err := json.MarshalIndent(closedObject(properties), "", " ")
 	return string(text) + "\n", err
 }
 
-func closed(properties fields) fields {
+// closedObject returns the schema of an object that allows only these properties.
+func closedObject(properties fields) fields {
 	return fields{"type": "object", "additionalProperties": false, "properties": properties}
 }
 
-func matching(pattern string) fields { return fields{"type": "string", "pattern": pattern} }
+func stringMatching(pattern string) fields { return fields{"type": "string", "pattern": pattern} }
 
-// schemaOf knows the types that podValues is made of.
+// schemaOf returns the JSON schema of a Go type. It supports only the types within podValues.
 func schemaOf(t reflect.Type) fields {
 	quantity := fields{"type": []string{"string", "number"}}
 	switch t {
@@ -146,8 +148,8 @@ func schemaOf(t reflect.Type) fields {
 	case reflect.TypeFor[corev1.Volume](): // its thirty sources would double the schema; the API server checks them
 		return fields{"type": "object", "required": []string{"name"}}
 	case reflect.TypeFor[corev1.ResourceRequirements]():
-		list := closed(fields{"cpu": quantity, "ephemeral-storage": quantity, "memory": matching(`^[0-9]+(\.[0-9]+)?[MG]i?$`)})
-		return closed(fields{"requests": list, "limits": list})
+		list := closedObject(fields{"cpu": quantity, "ephemeral-storage": quantity, "memory": stringMatching(`^[0-9]+(\.[0-9]+)?[MG]i?$`)})
+		return closedObject(fields{"requests": list, "limits": list})
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
@@ -167,7 +169,7 @@ func schemaOf(t reflect.Type) fields {
 			}
 			properties[name] = field
 		}
-		return closed(properties)
+		return closedObject(properties)
 	case reflect.String:
 		return fields{"type": "string"}
 	case reflect.Bool:

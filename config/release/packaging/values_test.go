@@ -99,7 +99,7 @@ func TestValues(t *testing.T) {
 			"suspended": `suspended: true`, "unanswered-pdb": `eviction: {unanswered: PDB}`,
 			"exclude-namespaces": `excludeNamespaces: [kube-system, kube-node-lease]`,
 		} {
-			built, err := overlay{Options: release, layer: "all", component: "components/" + component}.build(root)
+			built, err := overlay{Options: release, layer: "all", component: "components/" + component}.buildObjects(root)
 			require.NoError(t, err)
 			rendered := specs(render(t, values))
 			require.NotEqual(t, plain, rendered, component)
@@ -152,7 +152,7 @@ operator: {priorityClassName: "", topologySpreadConstraints: [], resources: {lim
 			delete(labels, "release")
 			o.SetLabels(labels)
 		}
-		want, err := overlay{Options: release, layer: "all", component: "monitoring", namespace: "no"}.build(root)
+		want, err := overlay{Options: release, layer: "all", component: "monitoring", namespace: "no"}.buildObjects(root)
 		require.NoError(t, err)
 		requireSame(t, without(want, "Namespace"), objects)
 	})

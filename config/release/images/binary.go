@@ -9,20 +9,20 @@ import (
 	"path/filepath"
 )
 
-// program is a Go program that needs no other file.
-type program struct {
+// binary is a static Go binary.
+type binary struct {
 	// path within the folder, such as linux-arm64/acm.
 	path string
 	info *buildinfo.BuildInfo
 }
 
-func (p program) name() string { return path.Base(p.path) }
+func (p binary) name() string { return path.Base(p.path) }
 
-func (p program) system() string { return p.setting("GOOS") }
+func (p binary) goOS() string { return p.buildSetting("GOOS") }
 
-func (p program) architecture() string { return p.setting("GOARCH") }
+func (p binary) goArch() string { return p.buildSetting("GOARCH") }
 
-func (p program) setting(key string) string {
+func (p binary) buildSetting(key string) string {
 	for _, s := range p.info.Settings {
 		if s.Key == key {
 			return s.Value
@@ -31,8 +31,8 @@ func (p program) setting(key string) string {
 	return ""
 }
 
-// readPrograms reads dir/SYSTEM-ARCHITECTURE/*, sorted by path.
-func readPrograms(dir string) ([]program, error) {
+// readBinaries reads dir/SYSTEM-ARCHITECTURE/*, sorted by path.
+func readBinaries(dir string) ([]binary, error) {
 	var paths []string
 	for _, system := range []string{"darwin", "linux", "windows"} {
 		found, err := fs.Glob(os.DirFS(dir), system+"-*/*")
@@ -41,21 +41,21 @@ func readPrograms(dir string) ([]program, error) {
 		}
 		paths = append(paths, found...)
 	}
-	var programs []program
+	var binaries []binary
 	for _, found := range paths {
 		file := filepath.Join(dir, found)
 		info, err := buildinfo.ReadFile(file)
 		if err != nil {
 			return nil, fmt.Errorf("%w; keep only Go binaries in %s", err, filepath.Dir(file))
 		}
-		p := program{path: found, info: info}
-		if platform := p.system() + "-" + p.architecture(); platform != path.Dir(found) {
+		p := binary{path: found, info: info}
+		if platform := p.goOS() + "-" + p.goArch(); platform != path.Dir(found) {
 			return nil, fmt.Errorf("%s is built for %s: set GOOS and GOARCH as its folder says", file, platform)
 		}
-		if p.setting("CGO_ENABLED") != "0" {
+		if p.buildSetting("CGO_ENABLED") != "0" {
 			return nil, fmt.Errorf("%s may need a C library, and an image has none: build it with CGO_ENABLED=0", file)
 		}
-		programs = append(programs, p)
+		binaries = append(binaries, p)
 	}
-	return programs, nil
+	return binaries, nil
 }
