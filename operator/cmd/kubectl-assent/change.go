@@ -19,7 +19,7 @@ import (
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-const dryRunUsage = "let the API server check the edit, but change nothing"
+const dryRunUsage = "validate the edit on the API server, but change nothing"
 
 // newEditor returns an Editor, and the prefix of its messages. The prefix is empty unless this is a dry run.
 func (p *plugin) newEditor(cmd *cobra.Command, conn connection, dryRun bool) (e change.Editor, prefix string) {
@@ -63,8 +63,8 @@ func (p *plugin) withSetEdit(cmd *cobra.Command, edit func(context.Context, chan
 }
 
 func (p *plugin) pauseCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "pause SET", Short: "Begin no further update or restart", Example: "  kubectl assent pause db"}
-	all := cmd.Flags().Bool("all", false, "hold back scaling and drains too")
+	cmd := &cobra.Command{Use: "pause SET", Short: "Pause the updates and restarts of a set", Example: "  kubectl assent pause db"}
+	all := cmd.Flags().Bool("all", false, "also pause scaling and drains")
 	return p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		if *all {
 			return e.Pause(ctx, set, v1alpha1.PausedAll)
@@ -75,7 +75,7 @@ func (p *plugin) pauseCommand() *cobra.Command {
 
 func (p *plugin) resumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "resume [SET]", Short: "End the pause of a set. Without a set, end the suspension of Assent",
+		Use: "resume [SET]", Short: "Resume a paused set. Without a set, resume Assent after suspend",
 		Example: "  kubectl assent resume db\n  kubectl assent resume",
 	}
 	p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
@@ -85,7 +85,7 @@ func (p *plugin) resumeCommand() *cobra.Command {
 }
 
 func (p *plugin) restartCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "restart SET", Short: "Restart pods, as the policy allows", Example: "  kubectl assent restart db\n  kubectl assent restart db --pod db-1"}
+	cmd := &cobra.Command{Use: "restart SET", Short: "Restart the pods of a set, each when its policy approves", Example: "  kubectl assent restart db\n  kubectl assent restart db --pod db-1"}
 	pods := cmd.Flags().StringSlice("pod", nil, "restart only these pods")
 	completeFlag(cmd, "pod", p.completeNames("", statefulPods))
 	return p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
@@ -95,11 +95,11 @@ func (p *plugin) restartCommand() *cobra.Command {
 
 func (p *plugin) undoCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "undo SET", Short: "Call a rollout off, or go back to an earlier revision",
+		Use: "undo SET", Short: "Revert a rollout in progress, or roll back to an earlier revision",
 		Example: "  kubectl assent undo db\n  kubectl assent undo db --to db-55c631b23c",
 	}
-	to := cmd.Flags().String("to", "", "revision to go to (default: the one before the rollout that is under way)")
-	cancel := cmd.Flags().Bool("cancel", false, "end an undo of a LiStatefulSet: spec.template counts again")
+	to := cmd.Flags().String("to", "", "revision to roll back to (default: the one before the rollout in progress)")
+	cancel := cmd.Flags().Bool("cancel", false, "end the undo of a LiStatefulSet, so that it follows spec.template again")
 	completeFlag(cmd, "to", p.completeNames("", revisions, controllerRevisions))
 	return p.withSetEdit(cmd, func(ctx context.Context, e change.Editor, set *snapshot.Set) (string, error) {
 		switch {
@@ -114,17 +114,17 @@ func (p *plugin) undoCommand() *cobra.Command {
 
 func (p *plugin) overrideCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "override (SET (--check CHECK | --force OPERATION) | node/NODE) --reason TEXT", Short: "Get past a policy for a while, with your name and your reason on record",
+		Use: "override (SET (--check CHECK | --force OPERATION) | node/NODE) --reason TEXT", Short: "Skip a policy's checks for a limited time, or delete a node's pods without approval",
 		Example: "  kubectl assent override db --check quorum --reason 'the disk is full'\n  kubectl assent override db --end\n" +
 			"  kubectl assent override node/n1 --reason 'the rack loses power'",
 	}
 	var o change.Override
 	f := cmd.Flags()
 	f.StringSliceVar(&o.Checks, "check", nil, "checks or reason codes to skip, such as quorum or quorum.majority")
-	f.StringVar(&o.Force, "force", "", "Operation that goes on without the ACM")
-	f.StringSliceVar(&o.Pods, "pod", nil, "only for these pods")
-	f.StringVar(&o.Reason, "reason", "", "why, for those who read the log")
-	f.DurationVar(&o.For, "for", time.Hour, "how long it holds: 1m to 24h")
+	f.StringVar(&o.Force, "force", "", "name of an Operation to run without the ACM's approval")
+	f.StringSliceVar(&o.Pods, "pod", nil, "limit the override to these pods")
+	f.StringVar(&o.Reason, "reason", "", "why the override is needed; it is recorded with your user name")
+	f.DurationVar(&o.For, "for", time.Hour, "how long the override lasts: 1m to 24h")
 	end := f.Bool("end", false, "remove the override")
 	completeFlag(cmd, "pod", p.completeNames("", statefulPods))
 	completeFlag(cmd, "force", p.completeNames("", operations))

@@ -54,21 +54,25 @@ func (p *plugin) rootCommand() *cobra.Command {
 	}
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	p.addClusterFlags(root)
-	for _, group := range []struct {
-		title    string
-		commands []*cobra.Command
-	}{
-		{"Look (exit code 0: nothing waits, 1: error, 2: something waits, 3: a person has to act):", []*cobra.Command{p.scanCommand(), p.statusCommand(), p.whyCommand(), p.previewCommand(), p.recordCommand()}},
-		{"Change:", []*cobra.Command{p.guardCommand(), p.pauseCommand(), p.suspendCommand(), p.resumeCommand(), p.restartCommand(), p.rebuildCommand(), p.undoCommand(), p.overrideCommand(), p.maintainCommand(), p.takeOverCommand(), p.giveBackCommand()}},
-	} {
-		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
-		for _, cmd := range group.commands {
-			cmd.GroupID = group.title
-			root.AddCommand(cmd)
-		}
-	}
+	addGroup(root, "Guard applications:", p.scanCommand(), p.guardCommand())
+	addGroup(root, "See what waits, and why (exit code 0: nothing waits, 1: error, 2: something waits, 3: a person has to act):",
+		p.statusCommand(), p.whyCommand(), p.previewCommand())
+	addGroup(root, "Control rollouts:", p.pauseCommand(), p.resumeCommand(), p.restartCommand(), p.undoCommand())
+	addGroup(root, "Maintain nodes and volumes:", p.maintainCommand(), p.rebuildCommand())
+	addGroup(root, "Bypass policies in an emergency:", p.overrideCommand(), p.suspendCommand())
+	addGroup(root, "Test a policy:", p.recordCommand())
+	addGroup(root, "Convert between StatefulSet and LiStatefulSet:", p.takeOverCommand(), p.giveBackCommand())
 	root.AddCommand(versionCommand())
 	return root
+}
+
+// addGroup adds commands to root, which its help lists under the title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
 }
 
 // oneSet validates that the only argument is the name of a set.

@@ -82,6 +82,38 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 	}
 }
 
+func TestHelp(t *testing.T) {
+	t.Run("groups the commands by task", func(t *testing.T) {
+		var out strings.Builder
+		p := &plugin{out: &out, err: &out, clock: clock.RealClock{}}
+		require.Equal(t, 0, run(t.Context(), []string{"kubectl-assent", "--help"}, p))
+
+		// The first two sections are the description and the usage.
+		var groups []string
+		for _, section := range strings.Split(out.String(), "\n\n")[2:] {
+			lines := strings.Split(section, "\n")
+			if lines[0] == "Flags:" {
+				break
+			}
+			group := lines[0]
+			for _, line := range lines[1:] {
+				group += " " + strings.Fields(line)[0]
+			}
+			groups = append(groups, group)
+		}
+		require.Equal(t, []string{
+			"Guard applications: guard scan",
+			"See what waits, and why (exit code 0: nothing waits, 1: error, 2: something waits, 3: a person has to act): preview status why",
+			"Control rollouts: pause restart resume undo",
+			"Maintain nodes and volumes: maintain rebuild",
+			"Bypass policies in an emergency: override suspend",
+			"Test a policy: record",
+			"Convert between StatefulSet and LiStatefulSet: give-back take-over",
+			"Additional Commands: completion help version",
+		}, groups)
+	})
+}
+
 func TestTheManualNamesEveryCommandAndFlag(t *testing.T) {
 	var manual string
 	for _, page := range []string{"docs/kubectl.md", "docs/reference/flags.md", "docs/listatefulset.md"} {

@@ -28,7 +28,7 @@ type filenames struct {
 
 func (f *filenames) addFlags(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringSliceVarP(&f.names, "filename", "f", nil, usage)
-	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "read the folders within a folder too")
+	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "also read the subfolders of a folder")
 	completeFlag(cmd, "filename", completeFiles)
 }
 

@@ -35,11 +35,11 @@ type guardRun struct {
 func (p *plugin) guardCommand() *cobra.Command {
 	g := &guardRun{plugin: p}
 	cmd := &cobra.Command{
-		Use: "guard (NAME... | --all | -A)", Short: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart",
-		Long: "Let a policy decide about the pods of a StatefulSet or of another owner, without a restart.\n" +
-			"Without --policy it does what scan says, also for the sets that belong to the named ones.\n" +
+		Use: "guard (NAME... | --all | -A)", Short: "Protect a StatefulSet or other pods with a policy, without restarting them",
+		Long: "Protect a StatefulSet or other pods with a policy, without restarting them.\n" +
+			"Without --policy, guard uses the policy that scan suggests, and also guards the other sets of the same application.\n" +
 			"With -A or --all, --observe starts a trial for every replicated application, and --off ends it. " +
-			"With neither of the two, it enforces the applications of the trial whose members the ACM sees.",
+			"Without --observe or --off, guard enforces the trial for each application whose members the ACM sees.",
 		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --observe\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off\n" +
 			"  kubectl assent guard -A --observe\n  kubectl assent guard -A\n  kubectl assent guard -A --off",
 		Args: g.validateArgs, RunE: g.run,
@@ -48,15 +48,15 @@ func (p *plugin) guardCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&g.policy, "policy", "", "policy that decides, such as default, which looks at pods only (without it: the one that scan names)")
-	f.StringVar(&g.application, "application", "", "name shared by sets that have one policy and one cap (default: as scan says; with --policy the set's)")
-	f.BoolVar(&g.observe, "observe", false, "start a trial: a new Policy in mode Observe holds nothing, and records what it would hold")
+	f.StringVar(&g.policy, "policy", "", "name of the policy; the policy named default looks at pods only (default: the one that scan suggests)")
+	f.StringVar(&g.application, "application", "", "application name for sets that share a policy and a cap (default: as scan suggests; with --policy, the set's name)")
+	f.BoolVar(&g.observe, "observe", false, "start a trial: create a Policy in mode Observe, which blocks nothing and records what it would block")
 	f.BoolVar(&g.all, "all", false, "start, enforce or end a trial for all replicated applications of the namespace")
 	f.BoolVarP(&g.allNamespaces, "all-namespaces", "A", false, "the same as --all, for all namespaces")
-	f.BoolVar(&g.off, "off", false, "end the guard; with -A or --all, end the trial")
+	f.BoolVar(&g.off, "off", false, "stop guarding the sets; with -A or --all, end the trial")
 	f.BoolVar(&g.print, "print", false, "print Policies as YAML, or with --policy the labels, and change nothing")
 	f.BoolVar(&g.dryRun, "dry-run", false, dryRunUsage)
-	f.DurationVar(&g.wait, "wait", 20*time.Second, "how long to wait for the first facts; 0: leave them out")
+	f.DurationVar(&g.wait, "wait", 20*time.Second, "how long to wait for the ACM to reach the members; 0 to not wait")
 	p.addACMFlags(cmd)
 	completeFlag(cmd, "policy", p.completePolicies)
 	return cmd

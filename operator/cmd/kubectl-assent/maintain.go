@@ -30,30 +30,30 @@ type maintainFlags struct {
 
 func (p *plugin) maintainCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "maintain -l SELECTOR --exec COMMAND", Short: "Empty each node of a pool, run a command for it, and give it back", Args: cobra.NoArgs,
-		Long: `Empty each node of a pool, run a command for it, and give it back. Run the same command again to resume after Ctrl-C, a crash or a failure.
+		Use: "maintain -l SELECTOR --exec COMMAND", Short: "Drain each node of a pool, run a command for it, and uncordon it", Args: cobra.NoArgs,
+		Long: `Drain each node of a pool, run a command for it, and uncordon it. Run the same command again to resume after Ctrl-C, a crash or a failure.
 
-A program gets the node's name as its argument. A text with spaces is run by sh, and finds the name in $NODE.
-A command that was cut off runs again. A Lease in Assent's namespace (--acm-namespace) holds the progress, and refuses a second run.
-Exit code 0 says that all nodes are upgraded and all pods are back, 3 that a node was left out, and 2 of --dry-run that one would be.`,
+If --exec names an executable, it gets the node's name as its argument. A command with spaces is run by sh, with the name in $NODE.
+An interrupted command is run again. The progress is stored in a Lease in Assent's namespace (--acm-namespace), which also prevents a second run.
+The exit code is 0 if all nodes are upgraded and all pods are back, and 3 if a node was left out. With --dry-run it is 2 if a node would be left out.`,
 		Example: "  kubectl assent maintain -l pool=db --max-nodes 10 --exec ./reboot.sh\n  kubectl assent maintain -l pool=db --max-nodes 10 --dry-run",
 	}
 	m := &maintainFlags{}
 	f := cmd.Flags()
 	f.StringVarP(&m.selector, "selector", "l", "", "labels of the nodes, as in kubectl get nodes -l")
-	f.StringVar(&m.Command, "exec", "", "what to run for each empty node")
-	f.IntVar(&m.MaxNodes, "max-nodes", 1, "how many nodes the pool may lack at once, for any reason; never more than half")
+	f.StringVar(&m.Command, "exec", "", "command to run for each node once it is drained")
+	f.IntVar(&m.MaxNodes, "max-nodes", 1, "maximum number of the pool's nodes that are unavailable at once, for any reason; never more than half")
 	f.DurationVar(&m.Deadline, "deadline", time.Hour, "how long a node may take to become empty, and to come back after the command")
-	f.BoolVar(&m.Reboots, "reboots", false, "a node is back only with a new boot ID; for a command that ends before the reboot does")
-	f.BoolVar(&m.Replaces, "replaces", false, "the command replaces the node: it is marked as going for good, and is out until a successor is Ready")
-	f.StringVar(&m.checkCommand, "check", "", "what to run for each node that is back; it is repeated, and no further node is taken, until it succeeds")
-	f.StringSliceVar(&m.Skip, "skip", nil, "a node to take out of the pool: it is not upgraded, and not waited for; repeatable")
+	f.BoolVar(&m.Reboots, "reboots", false, "wait until the node has a new boot ID; use it if the command returns before the reboot has finished")
+	f.BoolVar(&m.Replaces, "replaces", false, "the command replaces the node: mark the node for permanent removal, and wait until a new node is Ready")
+	f.StringVar(&m.checkCommand, "check", "", "command to run for each node that is back; it is retried until it succeeds, and no further node is drained until then")
+	f.StringSliceVar(&m.Skip, "skip", nil, "node to exclude: it is not upgraded, and not waited for; repeatable")
 	f.StringVarP(&m.format, "output", "o", "table", "table, or json for one JSON object a line")
 	f.StringArrayVar(&m.DrainFlags, "drain-flag", nil, "a further flag for kubectl drain, such as --drain-flag=--delete-emptydir-data; repeatable")
-	f.BoolVar(&m.dryRun, "dry-run", false, "print the waves, the least time, and the sets that would block; change nothing")
+	f.BoolVar(&m.dryRun, "dry-run", false, "print the waves of nodes, the minimum time, and what would block a drain; change nothing")
 	f.DurationVar(&m.times.Pod, "pod-time", 30*time.Second, "for --dry-run: how long a pod takes to stop and to be available again")
 	f.DurationVar(&m.times.Node, "node-time", 2*time.Minute, "for --dry-run: how long the command takes")
-	f.BoolVar(&m.cancel, "cancel", false, "give the nodes back, and forget an upgrade that has begun")
+	f.BoolVar(&m.cancel, "cancel", false, "cancel an unfinished upgrade, and uncordon the nodes whose command has not started")
 	p.addACMFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := m.validate(); err != nil {

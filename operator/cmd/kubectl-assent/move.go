@@ -14,7 +14,7 @@ func (p *plugin) takeOverCommand() *cobra.Command {
 	var policy string
 	cmd := p.moveCommand("take-over", "Turn a StatefulSet into a LiStatefulSet, without a restart of any pod",
 		func(ctx context.Context, o takeover.Options) error { return takeover.TakeOver(ctx, o, policy) })
-	cmd.Flags().StringVar(&policy, "policy", "", "policy that decides (default: the StatefulSet's label assent.dev/policy)")
+	cmd.Flags().StringVar(&policy, "policy", "", "policy of the LiStatefulSet (default: the StatefulSet's label assent.dev/policy)")
 	cmd.ValidArgsFunction = firstArgument(p.completeNames("", statefulSets))
 	completeFlag(cmd, "policy", p.completePolicies)
 	return cmd
@@ -30,7 +30,7 @@ func (p *plugin) moveCommand(name, short string, move func(context.Context, take
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: name + " NAME", Short: short,
-		Long:    short + ".\n\nWhat changes goes to stderr, the YAML for Git to stdout. If the command is interrupted, run it again.",
+		Long:    short + ".\n\nThe changes are logged to stderr. The YAML to commit to Git is printed to stdout. If the command is interrupted, run it again.",
 		Example: "  kubectl assent " + name + " db > db.yaml",
 		Args:    oneSet, ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -52,6 +52,6 @@ func (p *plugin) moveCommand(name, short string, move func(context.Context, take
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "check and print, but change nothing")
-	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long the move may take")
+	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "how long the conversion may take")
 	return cmd
 }

@@ -74,7 +74,7 @@ func (r *reportRun) checkFormat() error {
 }
 
 func (r *reportRun) addLimitFlag(cmd *cobra.Command) {
-	cmd.Flags().IntVar(&r.limit, "limit", 20, "how many pods of a set a table lists; the rest is summed up. 0: all")
+	cmd.Flags().IntVar(&r.limit, "limit", 20, "maximum number of pods listed for each set; the others are summarized; 0 for all")
 }
 
 // terminalSize returns the size of the terminal that the output goes to. One that supports no escape sequences does not count as a terminal.

@@ -19,7 +19,7 @@ const maxReplicas = 100000
 
 func (p *plugin) previewCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "preview", Short: "Ask what a drain, an update or a scale would do: who may go in which order. Changes nothing",
+		Use: "preview", Short: "Show which pods a drain, an update or a scale would take, and in which order. Changes nothing",
 		RunE: func(_ *cobra.Command, args []string) error {
 			return fmt.Errorf("want preview drain, preview update or preview scale; got %.80q", args)
 		},
@@ -48,7 +48,7 @@ func (p *plugin) withPreview(cmd *cobra.Command, compute func(context.Context, *
 
 func (p *plugin) previewDrainCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "drain NODE|zone=ZONE", Short: "Ask what a drain of a node, or of all nodes of a zone, would do",
+		Use: "drain NODE|zone=ZONE", Short: "Preview the drain of a node, or of all nodes of a zone",
 		Example: "  kubectl assent preview drain n1\n  kubectl assent preview drain zone=b",
 		Args:    oneArgument("one node or zone"), ValidArgsFunction: firstArgument(p.completeNodesAndZones),
 	}
@@ -61,7 +61,7 @@ func (p *plugin) previewDrainCommand() *cobra.Command {
 func (p *plugin) previewScaleCommand() *cobra.Command {
 	var replicas int32
 	cmd := &cobra.Command{
-		Use: "scale SET --replicas N", Short: "Ask what another number of pods would do", Example: "  kubectl assent preview scale db --replicas 2",
+		Use: "scale SET --replicas N", Short: "Preview scaling a set to another number of pods", Example: "  kubectl assent preview scale db --replicas 2",
 		Args: oneSet, ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 	}
 	cmd.Flags().Int32Var(&replicas, "replicas", 0, "number of pods")
@@ -85,7 +85,7 @@ func (p *plugin) previewScaleCommand() *cobra.Command {
 func (p *plugin) previewUpdateCommand() *cobra.Command {
 	var from filenames
 	cmd := &cobra.Command{
-		Use: "update -f FILE", Short: "Ask what kubectl apply of a file would do", Args: cobra.NoArgs,
+		Use: "update -f FILE", Short: "Preview kubectl apply of a file", Args: cobra.NoArgs,
 		Example: "  kubectl assent preview update -f db.yaml",
 	}
 	from.addFlags(cmd, "files, folders or URLs with StatefulSets or LiStatefulSets; - is standard input")

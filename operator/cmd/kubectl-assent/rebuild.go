@@ -12,16 +12,16 @@ import (
 
 func (p *plugin) rebuildCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rebuild SET (--pod POD | --all)", Short: "Give a member empty volumes, and wait until it has caught up",
+		Use: "rebuild SET (--pod POD | --all)", Short: "Replace a member's PVCs with empty ones, and wait until it has caught up",
 		Example: "  kubectl assent rebuild db --pod db-1\n  kubectl assent rebuild db --pod db-1 --cancel\n  kubectl assent rebuild db --all",
 		Args:    oneSet, ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 	}
 	r := change.Rebuilder{NewID: p.newID}
 	f := cmd.Flags()
-	pods := f.StringSlice("pod", nil, "the member")
-	all := f.Bool("all", false, "each member whose PVC differs from its template, in the policy's order")
-	f.BoolVar(&r.Cancel, "cancel", false, "bind the old volumes again, unless the member has caught up")
-	f.BoolVar(&r.Wait, "wait", true, "wait for the end; the operator goes on either way")
+	pods := f.StringSlice("pod", nil, "pod to rebuild")
+	all := f.Bool("all", false, "rebuild each member whose PVC differs from its template, in the order that the policy chooses")
+	f.BoolVar(&r.Cancel, "cancel", false, "cancel the rebuild and bind the old volumes again; not possible once the member has caught up")
+	f.BoolVar(&r.Wait, "wait", true, "wait until the rebuild has finished; the operator continues either way")
 	f.DurationVar(&r.Timeout, "timeout", 0, "how long to wait, or 0 for no limit")
 	dryRun := f.Bool("dry-run", false, dryRunUsage)
 	completeFlag(cmd, "pod", p.completeNames("", statefulPods))

@@ -20,9 +20,9 @@ var recordingName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
 func (p *plugin) recordCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use: "record SET", Short: "Print the HTTP answers that a set's collectors get, for a Policy's tests",
-		Long: "Print the HTTP answers that a set's collectors get, as an entry of a Policy's spec.recordings.\n" +
-			"The ACM makes the requests of the set's policy once, with its credentials. The Policy may be in mode Observe.",
+		Use: "record SET", Short: "Record the HTTP responses that a set's collectors receive, for a Policy's tests",
+		Long: "Print the HTTP responses that a set's collectors receive, as an entry of a Policy's spec.recordings.\n" +
+			"The ACM sends the requests of the set's policy once, with its credentials. The Policy may be in mode Observe.",
 		Example: "  kubectl assent record db\n  kubectl assent record db --name one_down",
 		Args:    oneSet, ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,7 +20,7 @@ func (p *plugin) scanCommand() *cobra.Command {
 	var all bool
 	var from filenames
 	cmd := &cobra.Command{
-		Use: "scan", Short: "List StatefulSets and other pods with PVCs: their system, what protects them in a drain, and the command that guards them",
+		Use: "scan", Short: "List stateful applications, their risks in a drain, and the commands that guard them",
 		Long: "List StatefulSets and other pods with PVCs: their system, which belong together, what protects them in a drain, and the command that guards them.\n" +
 			"It works before Assent is installed, changes nothing, and reads no Secret.",
 		Example: "  kubectl assent scan\n  kubectl assent scan -A\n  kubectl assent scan -f rendered.yaml",

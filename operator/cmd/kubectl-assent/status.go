@@ -13,7 +13,7 @@ import (
 func (p *plugin) statusCommand() *cobra.Command {
 	var all, watch, untilDone, trial bool
 	cmd := &cobra.Command{
-		Use: "status [SET]", Short: "Show what goes on: revisions, canaries, operations and pods, with what waits first",
+		Use: "status [SET]", Short: "Show the revisions, canaries, Operations and pods of sets, the waiting ones first",
 		Example:           "  kubectl assent status\n  kubectl assent status db --watch\n  kubectl assent status -A --trial",
 		ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -61,14 +61,14 @@ func (p *plugin) statusCommand() *cobra.Command {
 	}).addLimitFlag(cmd)
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show the sets of all namespaces")
 	cmd.Flags().BoolVar(&trial, "trial", false, "show for each application in mode Observe what its Policy would have held")
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep it up to date until Ctrl-C")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh the status until Ctrl-C")
 	cmd.Flags().BoolVar(&untilDone, "until-done", false, "watch until nothing waits, or a person has to act")
 	return cmd
 }
 
 func (p *plugin) whyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "why POD|OPERATION|SET|NODE", Short: "Explain a wait: its root cause, the facts that decided, and the way out",
+		Use: "why POD|OPERATION|SET|NODE", Short: "Explain why a pod, an Operation, a set or a node waits, and what to do",
 		Example: "  kubectl assent why db-1\n  kubectl assent why node/n1",
 		Args:    oneArgument("one pod, Operation, set or node"), ValidArgsFunction: firstArgument(p.completeSubjects),
 	}

@@ -12,11 +12,11 @@ import (
 )
 
 func (p *plugin) suspendCommand() *cobra.Command {
-	const short = "Leave all guarded sets of the cluster to Kubernetes, until resume"
+	const short = "Stop enforcing policies for all guarded sets of the cluster, until resume"
 	cmd := &cobra.Command{
 		Use: "suspend", Short: short,
-		Long: short + ".\n\nIt needs a cluster admin, and works while the operator and the ACM are down. Rollouts, scale-ins and drains that wait\n" +
-			"go on at once, without their policies. PVCs and LiStatefulSets stay protected.",
+		Long: short + ".\n\nIt needs a cluster admin, and works while the operator and the ACM are down. Waiting rollouts, scale-ins and drains\n" +
+			"continue at once, without their policies. PVCs and LiStatefulSets stay protected.",
 		Example: "  kubectl assent suspend --dry-run\n  kubectl assent suspend",
 		Args:    wholeCluster("to hold back one set, use: kubectl assent pause db"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return p.editCluster(cmd, change.Editor.Suspend) },
