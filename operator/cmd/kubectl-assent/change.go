@@ -26,7 +26,7 @@ func (p *plugin) newEditor(cmd *cobra.Command, conn connection, dryRun bool) (e 
 	e = change.Editor{Client: conn.Client, DryRun: dryRun, Warnings: p.warnings.seenSoFar, Shell: p.userShell(cmd), Now: p.clock.Now()}
 	if dryRun {
 		e.Client = client.NewDryRunClient(conn.Client)
-		prefix = "Dry run, nothing is changed. Otherwise: "
+		prefix = "Dry run, nothing is changed. Without --dry-run: "
 	}
 	return e, prefix
 }
@@ -155,9 +155,9 @@ func (p *plugin) withNodeArgument(cmd *cobra.Command, reason *string) *cobra.Com
 		case !isNode:
 			return runForSet(cmd, args)
 		case len(validation.IsDNS1123Subdomain(name)) > 0:
-			return fmt.Errorf("%.80q is no name of a node; see: kubectl get nodes", name)
+			return fmt.Errorf("%.80q is not a valid node name; see: kubectl get nodes", name)
 		case slices.ContainsFunc([]string{"check", "force", "pod", "for", "end"}, cmd.Flags().Changed):
-			return errors.New("a node is freed at once, and of all its pods; give only --reason")
+			return errors.New("an override of a node deletes all of Assent's pods on it at once; give only --reason")
 		}
 		conn, err := p.connect()
 		if err != nil {

@@ -99,7 +99,7 @@ func (c *cluster) connect() (connection, error) {
 func (c *cluster) openACM(conn connection) (*inspect.Client, error) {
 	o := c.acm
 	if o.Timeout <= 0 {
-		return nil, fmt.Errorf("--acm-timeout: %s leaves no time; write a duration such as 10s", o.Timeout)
+		return nil, fmt.Errorf("--acm-timeout: %s is not positive; write a duration such as 10s", o.Timeout)
 	}
 	o.Address = cmp.Or(o.Address, os.Getenv("ASSENT_ACM"))
 	o.TLS = o.TLS.OrFromEnvironment()

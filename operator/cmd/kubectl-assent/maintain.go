@@ -86,7 +86,7 @@ func (m *maintainFlags) validate() (err error) {
 	case err != nil:
 		return fmt.Errorf("-l: %w; write labels such as pool=db", err)
 	case m.Selector.Empty():
-		return errors.New("-l: name the nodes, as in -l pool=db; -l kubernetes.io/hostname means all")
+		return errors.New("-l: select the nodes, as in -l pool=db; -l kubernetes.io/hostname selects all")
 	case m.MaxNodes < 1:
 		return fmt.Errorf("--max-nodes: %d is too few; write 1 or more", m.MaxNodes)
 	case m.Deadline <= 0 || m.times.Pod < 0 || m.times.Node < 0:
@@ -116,7 +116,7 @@ func (p *plugin) upgradeNodes(cmd *cobra.Command, m *maintainFlags) (err error) 
 		return fmt.Errorf("--check: %w; name a program such as ./healthy.sh", err)
 	}
 	if _, err := exec.LookPath("kubectl"); err != nil {
-		return fmt.Errorf("%w; it drains the pods that are not Assent's", err)
+		return fmt.Errorf("%w; maintain runs kubectl drain for the pods that Assent does not guard, so put kubectl on the PATH", err)
 	}
 	m.Drain = nodeCommand(slices.Concat([]string{"kubectl", "drain", "--ignore-daemonsets"}, p.userShell(cmd).ClusterFlags, m.DrainFlags, []string{"--"}))
 	allUpgraded, err := m.Run(cmd.Context())

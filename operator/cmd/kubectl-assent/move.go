@@ -35,7 +35,7 @@ func (p *plugin) moveCommand(name, short string, move func(context.Context, take
 		Args:    oneSet, ValidArgsFunction: firstArgument(p.completeNames("", sets)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout <= 0 {
-				return fmt.Errorf("--timeout: %s leaves no time; write a duration such as 5m", timeout)
+				return fmt.Errorf("--timeout: %s is not positive; write a duration such as 5m", timeout)
 			}
 			conn, err := p.connect()
 			if err != nil {

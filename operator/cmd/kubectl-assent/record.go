@@ -52,7 +52,7 @@ func (p *plugin) printRecording(cmd *cobra.Command, setName, name string) error 
 	defer acm.Close()
 	recording, err := acm.Record(cmd.Context(), set.LiStatefulSet)
 	if errors.Is(err, inspect.ErrTooLarge) {
-		return fmt.Errorf("%w; let the collectors ask for less, or write the recording by hand", err)
+		return fmt.Errorf("%w; make the collectors request less data, or write the recording by hand", err)
 	} else if err != nil {
 		return err
 	}

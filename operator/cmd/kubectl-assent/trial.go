@@ -56,7 +56,7 @@ func (g *guardRun) runTrial(cmd *cobra.Command) (err error) {
 		t.messages = g.err
 	}
 	if g.dryRun {
-		t.printLine("Dry run, nothing is changed. Otherwise:")
+		t.printLine("Dry run, nothing is changed. Without --dry-run:")
 	}
 	switch {
 	case g.observe:

@@ -47,7 +47,7 @@ func (r *reportRun) watchStatus(ctx context.Context, status *report.Status, read
 			return nil
 		case err != nil:
 			stale := *last
-			stale.Lacks = append(slices.Clone(last.Lacks), fmt.Sprintf("news: %v", err))
+			stale.Lacks = append(slices.Clone(last.Lacks), fmt.Sprintf("the current status: %v", err))
 			status = &stale
 		default:
 			status, last = next, next

@@ -46,7 +46,7 @@ func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, erro
 		if pod.Spec.NodeName != name || pod.DeletionTimestamp != nil || pod.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldNone) {
 			continue
 		}
-		note := fmt.Sprintf("%s frees node %s, and takes the pod unasked: %s", by, name, reason)
+		note := fmt.Sprintf("%s frees node %s, and deletes the pod without approval: %s", by, name, reason)
 		if failed := client.IgnoreNotFound(e.recordAndDeletePod(ctx, pod, note)); failed != nil {
 			err = errors.Join(err, fmt.Errorf("deleting pod %s/%s: %w", pod.Namespace, pod.Name, failed))
 			continue
@@ -59,7 +59,7 @@ func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, erro
 	case len(deleted) == 0:
 		return fmt.Sprintf("node %s is cordoned, and has none of Assent's pods", name), nil
 	}
-	return fmt.Sprintf("%s frees node %s: %s\nIt is cordoned. Deleted unasked, which may cost a quorum: %s", by, name, reason, strings.Join(deleted, ", ")), err
+	return fmt.Sprintf("%s frees node %s: %s\nIt is cordoned. Deleted without approval, which may cost a quorum: %s", by, name, reason, strings.Join(deleted, ", ")), err
 }
 
 // describeOthersDown returns a warning that names the application's other pods that are down or on the same node, or "". It cannot name a pod

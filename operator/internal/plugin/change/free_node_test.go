@@ -39,5 +39,5 @@ func TestFreeNodeSaysWhatItDeletedThoughOneDeleteFails(t *testing.T) {
 
 	said, err := Editor{Client: c}.FreeNode(t.Context(), "n1", "the rack loses power")
 	require.EqualError(t, err, "deleting pod shop/cache: refused")
-	require.Regexp(t, "Deleted unasked, .*: shop/db$", said)
+	require.Regexp(t, "Deleted without approval, .*: shop/db$", said)
 }

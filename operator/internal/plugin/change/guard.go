@@ -114,5 +114,5 @@ func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, erro
 			key.Name, e.Shell.Kubectl(key.Namespace, "edit", "policies.assent.dev"))
 	}
 	removeLabel := object{"metadata": object{"labels": object{v1alpha1.LabelPolicy: nil}}}
-	return key.Name + " is not guarded: Kubernetes goes on alone", e.mergePatch(ctx, o, removeLabel)
+	return key.Name + " is not guarded: Kubernetes no longer waits for a policy", e.mergePatch(ctx, o, removeLabel)
 }

@@ -33,7 +33,7 @@ func (e Editor) Override(ctx context.Context, set *snapshot.Set, o Override) (st
 	case checkReason(o.Reason) != nil:
 		return "", checkReason(o.Reason)
 	case o.For < time.Minute || o.For > override.Longest:
-		return "", fmt.Errorf("--for: %s is not between 1m and %.0fh; change the policy for what is needed longer", o.For, override.Longest.Hours())
+		return "", fmt.Errorf("--for: %s is not between 1m and %.0fh; for a longer exception, change the policy", o.For, override.Longest.Hours())
 	}
 	indices, err := indicesOf(set, o.Pods)
 	if err != nil {
@@ -71,7 +71,7 @@ func (e Editor) Override(ctx context.Context, set *snapshot.Set, o Override) (st
 
 func checkReason(reason string) error {
 	if strings.TrimSpace(reason) == "" || len(reason) > longestReason {
-		return fmt.Errorf("--reason: say why in 1 to %d bytes, for those who read the log", longestReason)
+		return fmt.Errorf("--reason: say why in 1 to %d bytes; it is recorded in the log", longestReason)
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func (r Rebuilder) readSettledSet(ctx context.Context) (set *snapshot.Set, err e
 	case err != nil:
 		return nil, err
 	case waitErr != nil:
-		return nil, fmt.Errorf("the guard of %s is incomplete or behind its StatefulSet, so nothing is requested; see: %s",
+		return nil, fmt.Errorf("the operator has not caught up with StatefulSet %s, so no rebuild is requested; see: %s",
 			r.Set.Name, r.Shell.Why(r.Set.Namespace, r.Set.Name))
 	case rebuild.Refusal(set.LiStatefulSet) != "" && !r.Cancel:
 		return nil, errors.New(rebuild.Refusal(set.LiStatefulSet))
@@ -181,7 +181,7 @@ func (r Rebuilder) cancelWaitingRebuild(set *snapshot.Set, s *v1alpha1.StatefulP
 	if id == "" || isCanceled || hasStartedRebuild(s) {
 		return nil
 	}
-	r.printLine("%s: its rebuild is called off too, and it keeps its volumes", s.Name)
+	r.printLine("%s: its rebuild is canceled too, and it keeps its volumes", s.Name)
 	return &trackedRebuild{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}
 }
 
@@ -248,13 +248,13 @@ func (r Rebuilder) chooseCancellation(set *snapshot.Set, s *v1alpha1.StatefulPod
 	case r.Pod == "" && (id == "" || hasCaughtUp):
 		return nil, nil
 	case hasCaughtUp:
-		return nil, fmt.Errorf("%s has caught up on its new volumes, and the old ones are released; there is no way back", s.Name)
+		return nil, fmt.Errorf("%s has caught up on its new volumes, and the old ones are released; the rebuild cannot be canceled", s.Name)
 	case id == "" && last == nil:
 		return nil, fmt.Errorf("%s has no rebuild to cancel", s.Name)
 	case id == "": // it was canceled before, and the command says how that ended
 		return &trackedRebuild{pod: s.Name, id: last.ID}, nil
 	}
-	r.printLine("%s: its old volumes are requested back", s.Name)
+	r.printLine("%s: the cancellation is requested, which binds its old volumes again", s.Name)
 	return &trackedRebuild{pod: s.Name, id: id, request: &rebuild.Request{ID: id, Cancel: true}}, nil
 }
 

@@ -63,9 +63,9 @@ func (r Rebuilder) isAwaited(f *trackedRebuild) bool {
 func (r Rebuilder) describeUnfinished(f *trackedRebuild) string {
 	why := r.Shell.Why(r.Set.Namespace, "pod/"+f.pod)
 	if r.Cancel {
-		return fmt.Sprintf("%s does not have its old volumes yet, and the operator goes on. To see why: %s", f.pod, why)
+		return fmt.Sprintf("%s does not have its old volumes yet, and the operator continues. To see why: %s", f.pod, why)
 	}
-	return fmt.Sprintf("%s is not rebuilt yet, and the operator goes on. To see why: %s\nThe way back: %s", f.pod, why, r.cancelCommand(f.pod))
+	return fmt.Sprintf("%s is not rebuilt yet, and the operator continues. To see why: %s\nTo cancel: %s", f.pod, why, r.cancelCommand(f.pod))
 }
 
 // pollRebuilds reads the rebuilds once, prints what is new, and withdraws refused requests. It returns the failures of the rebuilds that have
@@ -164,7 +164,7 @@ func (r Rebuilder) reportEnd(f *trackedRebuild, s *v1alpha1.StatefulPod, progres
 	case progress.State == rebuild.Canceled && r.Cancel:
 		r.printLine("%s: its rebuild is canceled, and it has the volumes that it had before", f.pod)
 	case progress.State == rebuild.Completed && r.Cancel:
-		return fmt.Errorf("%s had caught up first, and its old volumes are released; there is no way back", f.pod)
+		return fmt.Errorf("%s had caught up first, and its old volumes are released; the rebuild cannot be canceled", f.pod)
 	case progress.State == rebuild.Completed:
 		r.printLine("%s %s", f.pod, progress.Message)
 	default:

@@ -48,7 +48,7 @@ func (s Simulator) Apply(ctx context.Context, set *snapshot.Set, manifest *unstr
 	last := live.GetAnnotations()[corev1.LastAppliedConfigAnnotation]
 	if last == "" {
 		last = "{}"
-		s.NoteMissing("removed fields: %s keeps no last applied file, so what your file leaves out counts as unchanged", set.Name)
+		s.NoteMissing("removed fields: %s has no last-applied-configuration annotation, so fields that your file omits count as unchanged", set.Name)
 	}
 	manifest.SetNamespace(set.Namespace)
 	for _, field := range [][]string{{"status"}, {"metadata", "resourceVersion"}, {"metadata", "managedFields"}} { // of an exported object
@@ -81,7 +81,7 @@ func (s Simulator) simulatePatch(ctx context.Context, set *snapshot.Set, live cl
 	// Admission policies refuse with Forbidden too. An empty patch shows whether the user lacks the permission.
 	err := s.Editor.Client.Patch(ctx, edited, client.RawPatch(kind, patch), client.DryRunAll, client.FieldValidation("Strict"))
 	if apierrors.IsForbidden(err) && apierrors.IsForbidden(s.mergePatch(ctx, edited, object{}, client.DryRunAll)) {
-		s.NoteMissing("the API server's defaults and refusals: you may not try an edit of %s", set.Name)
+		s.NoteMissing("the API server's defaults and validation: you may not patch %s, even as a dry run", set.Name)
 		err = patchCopy(live, kind, patch, edited)
 	}
 	if err != nil {

@@ -28,7 +28,7 @@ type guardedSource struct {
 // getStatefulSet reads the guarded StatefulSet. It fails for other kinds of workload, whose fields Assent does not know.
 func (s guardedSource) getStatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	if set := s.set.LiStatefulSet; guard.IsGroup(set) {
-		return nil, fmt.Errorf("%s is pods that Policy %s selects, and Assent holds only their drains; %s rolls and scales them, so make the change there",
+		return nil, fmt.Errorf("%s is a group of pods that Policy %s selects, and Assent holds only their drains; %s rolls and scales them, so make the change there",
 			set.Name, set.Spec.Policy, guard.Maker(set))
 	}
 	if kind := s.set.WorkloadKind(); kind != guard.StatefulSetKind.Kind {
@@ -127,13 +127,13 @@ func (s guardedSource) simulateEdit(live, edited client.Object, history []pastRe
 	w.Resolve(s.set.Policies, s.set.LiStatefulSet)
 	switch {
 	case s.set.Suspended:
-		return report.Edit{}, fmt.Errorf("since Assent is suspended, Kubernetes would carry out this edit of %s without asking", s.set.Name)
+		return report.Edit{}, fmt.Errorf("since Assent is suspended, Kubernetes would apply this edit of %s without approval", s.set.Name)
 	case w.Observed():
-		return report.Edit{}, fmt.Errorf("policy %s has mode Observe, so Kubernetes would carry out this edit of %s without asking", w.Policy(), s.set.Name)
+		return report.Edit{}, fmt.Errorf("policy %s has mode Observe, so Kubernetes would apply this edit of %s without approval", w.Policy(), s.set.Name)
 	case !w.Asks() && guard.Targeted(s.set.LiStatefulSet):
-		return report.Edit{}, fmt.Errorf("after this edit no Policy that you may list selects %s, so Kubernetes would go on without asking", s.set.Name)
+		return report.Edit{}, fmt.Errorf("after this edit no Policy that you may list selects %s, so Kubernetes would apply it without approval", s.set.Name)
 	case !w.Asks():
-		return report.Edit{}, fmt.Errorf("this edit takes the label %s from %s, so Kubernetes would go on without asking", v1alpha1.LabelPolicy, s.set.Name)
+		return report.Edit{}, fmt.Errorf("this edit removes the label %s from %s, so Kubernetes would apply it without approval", v1alpha1.LabelPolicy, s.set.Name)
 	case w.Unfit() != "":
 		return report.Edit{}, fmt.Errorf("after this edit %s cannot be guarded: %s", s.set.Name, w.Unfit())
 	}

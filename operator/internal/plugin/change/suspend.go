@@ -97,7 +97,7 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 		return suspended == wanted, err
 	})
 	if err != nil {
-		return fmt.Errorf("the bindings are patched, but that is not seen to be in force; if a GitOps tool reverts it, make the change in Git: %w", err)
+		return fmt.Errorf("the bindings are patched, but the API server does not enforce the change yet; if a GitOps tool reverts it, make the change in Git: %w", err)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (e Editor) releasePods(ctx context.Context, set *snapshot.Set) (needs []str
 			continue
 		}
 		if podNeeds != "" {
-			needs = append(needs, fmt.Sprintf("a preparation of %s is called off, so check that member: %.300s", pod.Name, podNeeds))
+			needs = append(needs, fmt.Sprintf("a preparation of %s is canceled, so check that member: %.300s", pod.Name, podNeeds))
 		}
 		failed := e.mergePatch(ctx, pod, annotationsPatch(object{v1alpha1.AnnotationNeeds: nil, v1alpha1.AnnotationAbandoned: e.Now.UTC().Format(time.RFC3339Nano)}))
 		changedOne = changedOne || failed == nil

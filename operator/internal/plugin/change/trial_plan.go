@@ -93,7 +93,7 @@ func whyNoTrial(n *scan.Namespace, a *scan.Application) string {
 	case a.Note != "":
 		return "is left alone: " + a.Note
 	case a.Guard != "":
-		return "is left alone: its team has given a part of it a policy; see: kubectl assent scan -n " + a.Namespace
+		return "is left alone: some of its sets have a policy already; see: kubectl assent scan -n " + a.Namespace
 	case a.Plan.Problem != "" && !onlyStatefulSets(a): // a StatefulSet can always be selected by its name
 		return "is left alone: " + a.Plan.Problem
 	}

@@ -29,7 +29,7 @@ type pastRevision struct {
 // rollout: the previous revision may be that of an abandoned canary.
 func (e Editor) Undo(ctx context.Context, set *snapshot.Set, to string) (string, error) {
 	if to == "" && set.StatusIsStale() {
-		return "", errors.New("the operator has not seen the newest edit yet, so nobody knows what to go back to; try again, or give --to")
+		return "", errors.New("the operator has not seen the newest edit yet, so the revision to go back to is unknown; try again, or give --to")
 	}
 	from := e.sourceOf(set)
 	all, err := from.listRevisions(ctx)
@@ -42,7 +42,7 @@ func (e Editor) Undo(ctx context.Context, set *snapshot.Set, to string) (string,
 		switch {
 		case set.Status.CurrentRevision != set.Status.UpdateRevision:
 			to = set.Status.CurrentRevision
-			problem = set.Name + " has no revision left that all its pods had"
+			problem = set.Name + " no longer has the revision from before this rollout"
 		case slices.ContainsFunc(set.Steps(), isRestart):
 			return "", fmt.Errorf("%s restarts, and a restart has no revision to go back to; to hold it: %s", set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name))
 		default:

@@ -66,7 +66,7 @@ func (l *lease) abandonNodes(ctx context.Context, out *progress) error {
 		}
 	}
 	if !found {
-		return fmt.Errorf("none of the %d nodes with %s is in an upgrade of maintain; a mark of your own you remove yourself", len(nodes), l.Selector)
+		return fmt.Errorf("none of the %d nodes with %s is in an upgrade of maintain; if you marked a node by hand, remove that mark by hand", len(nodes), l.Selector)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (l *lease) abandonNode(ctx context.Context, out *progress, n *corev1.Node, 
 	}
 	event := upgrade.Event{Kind: upgrade.EventGivenBack, Node: n.Name, Text: "is given back"}
 	if stage.CommandBegan() && next.Spec.Unschedulable {
-		event.Text = "stays cordoned, since its command has begun. Once it is well: kubectl uncordon " + n.Name
+		event.Text = "stays cordoned, since its command has begun. Once it is healthy: kubectl uncordon " + n.Name
 	}
 	if stage.Taken() {
 		out.reportEvent(event)

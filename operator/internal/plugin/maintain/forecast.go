@@ -108,7 +108,7 @@ func (s *survey) freePlaces(pool, pending []string, maxNodes int) (free int, fin
 	free = min(maxNodes, turn.MaxLackingNodes(len(pool))) - len(lacking)
 	needsPlace := slices.ContainsFunc(pending, func(name string) bool { return !slices.Contains(lacking, name) })
 	if free < 0 || (free == 0 && needsPlace) {
-		findings = append(findings, blockingFinding("The pool lacks as many nodes as it may already, so the run would wait. "+
+		findings = append(findings, blockingFinding("The pool already has the maximum number of unavailable nodes, so the run would wait. "+
 			"Cordoned, marked or not Ready: %s. Bring them back, or name them with --skip.", listNames(lacking)))
 	}
 	return max(1, free), findings

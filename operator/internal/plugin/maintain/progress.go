@@ -110,7 +110,7 @@ func (p *progress) reportStart(state upgrade.State, resumed, hadState bool) {
 	p.doneBefore = p.done
 	e := upgrade.Event{Kind: eventStarted, Text: fmt.Sprintf("Starting a new upgrade. Nodes: %d.", p.total)}
 	if resumed {
-		e = upgrade.Event{Kind: eventResumed, Text: fmt.Sprintf("Going on with an upgrade that has begun. Nodes left: %d.", p.total-p.done)}
+		e = upgrade.Event{Kind: eventResumed, Text: fmt.Sprintf("Resuming an unfinished upgrade. Nodes left: %d.", p.total-p.done)}
 	} else if hadState {
 		e.Text += " It replaces an unfinished upgrade that had another --exec, or was idle for days."
 	}

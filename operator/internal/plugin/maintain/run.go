@@ -105,7 +105,7 @@ func (r *run) reconcileUntilOver(interruptible context.Context) (upgrade.Result,
 		case err == nil:
 			lastSuccess = r.Clock.Now()
 		case isRetryable(err) && r.Clock.Since(lastSuccess) <= upgrade.MaxOutage:
-			r.progress.reportEvent(upgrade.Event{Kind: upgrade.EventWaiting, Text: "the API server is asked again: " + err.Error()})
+			r.progress.reportEvent(upgrade.Event{Kind: upgrade.EventWaiting, Text: "retrying after an error of the API server: " + err.Error()})
 		case r.isCommandRunning():
 			r.memory = r.memory.WithFailure(err.Error())
 			r.progress.reportEvent(upgrade.Event{Kind: upgrade.EventFailed, Text: "no further node is taken: " + err.Error()})

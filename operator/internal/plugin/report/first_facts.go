@@ -76,7 +76,7 @@ func (r *Reporter) FirstFacts(ctx context.Context, b NewGuard, timeout time.Dura
 			r.previewEvictions(ctx, waiting, sets[0], f)
 			if why := missingFactsReason(f.Steps); why != nil {
 				f.Steps = nil
-				r.NoteMissing("who could go: the ACM has no facts to decide on yet: %s (%s); see: %s", why.Message, why.Code, status)
+				r.NoteMissing("which pods could be evicted: the ACM has no facts to decide on yet: %s (%s); see: %s", why.Message, why.Code, status)
 			}
 		} else if len(f.Unseen) == 0 {
 			r.NoteMissing("the first facts: the ACM has not seen the members within %s; see: %s", timeout, status)
@@ -170,12 +170,12 @@ func isSettling(s Step) bool {
 func (r *Reporter) previewEvictions(ctx, waiting context.Context, set *snapshot.Set, f *FirstFacts) {
 	in, err := r.readPlannerInput(ctx, set)
 	if err != nil {
-		r.NoteMissing("who could go: %v", err)
+		r.NoteMissing("which pods could be evicted: %v", err)
 		return
 	}
 	pods := slices.SortedFunc(slices.Values(in.StatefulPods), func(a, b v1alpha1.StatefulPod) int { return strings.Compare(a.Name, b.Name) })
 	if len(pods) > maxTurns {
-		r.NoteMissing("who could go: only the first %d of %d pods were asked about", maxTurns, len(pods))
+		r.NoteMissing("which pods could be evicted: only the first %d of %d pods were asked about", maxTurns, len(pods))
 	}
 	var evictions []dryrun.Step
 	for _, p := range pods[:min(len(pods), maxTurns)] {

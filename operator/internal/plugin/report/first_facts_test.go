@@ -98,7 +98,7 @@ func TestFirstFactsWaitForFacts(t *testing.T) {
 
 			f = after(t, code, time.Hour)
 			require.Empty(t, f.Steps)
-			require.Equal(t, []string{"who could go: the ACM has no facts to decide on yet: not known (" + code + "); see: kubectl assent status -n shop"}, f.Lacks)
+			require.Equal(t, []string{"which pods could be evicted: the ACM has no facts to decide on yet: not known (" + code + "); see: kubectl assent status -n shop"}, f.Lacks)
 		}
 		require.Equal(t, 1, after(t, "leader.settling", 10*time.Second).Steps[0].Turn)
 		require.Equal(t, "window.closed", after(t, "window.closed", time.Second).Steps[0].Reasons[0].Code, "a reason that rests on facts is told at once")

@@ -163,7 +163,7 @@ func (r *Reporter) zonesOfPods(ctx context.Context, sets []*snapshot.Set, scanne
 		}
 		members, unknown := r.readMembers(ctx, set)
 		if unknown {
-			r.NoteMissing("the zones of set %s/%s: the ACM has not looked at it lately", set.Namespace, set.Name)
+			r.NoteMissing("the zones of set %s/%s: the ACM has no recent facts about it", set.Namespace, set.Name)
 		}
 		for i := range set.StatefulPods {
 			if zone := members[set.StatefulPods[i].Name].Zone; zone != "" {

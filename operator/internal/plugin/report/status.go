@@ -174,7 +174,7 @@ func (r *Reporter) addZonesAndRoles(ctx context.Context, s *Set, zones map[strin
 	if unknown {
 		// An ACM stops collecting an hour after the last request. A preview starts the collection again.
 		_, _ = r.ACM.Preview(ctx, s.source.LiStatefulSet, v1alpha1.Disrupt, []string{s.Pods[0].Name}) //nolint:errcheck // its answer is not needed
-		r.NoteMissing("roles: the ACM begins to look at the application only now; ask again in a few seconds")
+		r.NoteMissing("roles: the ACM has only just started to collect facts about the application; try again in a few seconds")
 	}
 	if zones == nil && len(members) == 0 {
 		r.NoteMissing("zones: you may not list nodes")

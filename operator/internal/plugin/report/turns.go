@@ -27,7 +27,7 @@ const (
 
 // Notes on steps without a verdict.
 const (
-	noteLater   = "not asked: too far down the line"
+	noteLater   = "not asked: beyond the preview's limit"
 	noteAfter   = "comes after a pod that may not go"
 	noteNew     = "not asked: the ACM previews only pods that exist"
 	noteNoACM   = "not asked: no answer from the ACM"

@@ -61,7 +61,7 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 		}
 	}
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return nil, fmt.Errorf("%.80q is no name of a pod, an Operation, a set or a node", name)
+		return nil, fmt.Errorf("%.80q is not a valid name of a pod, an Operation, a set or a node", name)
 	}
 	for _, try := range []struct {
 		kind string
@@ -82,7 +82,7 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 			workload, r.Shell.Kubectl(r.Namespace, "assent", "guard", workload))
 	}
 	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; could not get ")
-	return nil, fmt.Errorf("%s is none of Assent's pods, Operations and sets in namespace %s, and no node; see: %s%s",
+	return nil, fmt.Errorf("%s is not a node, and not one of Assent's pods, Operations or sets in namespace %s; see: %s%s",
 		subject, r.Namespace, r.Shell.Kubectl(r.Namespace, "assent", "status"), lacks)
 }
 
@@ -161,10 +161,10 @@ func (r *Reporter) explainPod(ctx context.Context, a *Why, name string) (bool, e
 	}
 	r.addPodCauses(ctx, a, set, func(p *Pod) bool { return p.Name == name })
 	if len(a.Causes) == 0 {
-		a.Note = "is available, and no Operation concerns it"
+		a.Note = "is available, and has no Operation"
 	}
 	if guard.Observes(set.LiStatefulSet) {
-		a.Note = "is not held, since its Policy has mode Observe; what would have been: " + r.Shell.Kubectl(r.Namespace, "assent", "status", set.Name)
+		a.Note = "is not held, since its Policy has mode Observe; to see what would have been held: " + r.Shell.Kubectl(r.Namespace, "assent", "status", set.Name)
 	}
 	r.addSetCauses(ctx, a, set)
 	return true, nil
@@ -317,7 +317,7 @@ func (r *Reporter) addNodeTurn(a *Why, node *corev1.Node) {
 	t := turn.Of(node)
 	notes := []string{a.Note}
 	if t != nil && t.Behind != "" {
-		notes = append(notes, fmt.Sprintf("has its turn once node %s is open again; see: %s", t.Behind, r.Shell.Kubectl("", "assent", "why", "node/"+t.Behind)))
+		notes = append(notes, fmt.Sprintf("has its turn once node %s is schedulable again; see: %s", t.Behind, r.Shell.Kubectl("", "assent", "why", "node/"+t.Behind)))
 	}
 	if t != nil && t.Deadline != nil && a.Outcome != Done {
 		then := "is given up by its drainer"

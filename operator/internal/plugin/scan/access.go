@@ -103,7 +103,7 @@ func (a *advisor) noteCaveats() {
 		}
 	}
 	if wanted && !found && a.given.SecretRef == nil {
-		a.addConnectionToDo("the pods' spec leads to no password; put it into a Secret, and name that in a Policy's spec.connection.secretRef", passwordYAML)
+		a.addConnectionToDo("no password is found in the pods' spec; put it into a Secret, and name that in a Policy's spec.connection.secretRef", passwordYAML)
 	}
 }
 
@@ -125,7 +125,7 @@ func (a *advisor) useCandidate(c connection.Candidate) {
 	a.access.User = cmp.Or(a.access.User, user.Text)
 	a.access.PasswordInSpec = a.access.PasswordInSpec || c.Items[c.Main].Secret == ""
 	if c.UserUnknown && a.given.Username == "" {
-		a.addConnectionToDo("the pods may get their user where the ACM does not read it, as from a ConfigMap; if so, write it in a Policy's spec.connection.username", userYAML)
+		a.addConnectionToDo("the pods may get their user name from a source that the ACM does not read, such as a ConfigMap; if so, write it in a Policy's spec.connection.username", userYAML)
 	}
 }
 
@@ -189,7 +189,7 @@ func (a *advisor) noteCAOutsideSecret() {
 		a.access.addSecret(connection.Value{Secret: a.caSecretName(), Key: "ca.crt"})
 		a.addToDo(a.copyCAToDo(ca))
 	case a.given.TLS == nil && a.given.SecretRef == nil:
-		a.addConnectionToDo("the pods' spec leads to no Secret with the CA; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef", caYAML)
+		a.addConnectionToDo("no Secret with the CA is found in the pods' spec; put it into one, and name that in a Policy's spec.connection.tls.caSecretRef", caYAML)
 	}
 }
 
@@ -197,7 +197,7 @@ func (g *group) caSecretName() string { return g.name + "-assent-ca" }
 
 // copyCAToDo returns the to-do that copies the CA into a Secret: from a pod if its path is known, and otherwise from the user's file.
 func (g *group) copyCAToDo(ca *connection.FileCA) ToDo {
-	todo := ToDo{Text: fmt.Sprintf("the pods' spec leads to no Secret with the CA; put it into %s as ca.crt", g.caSecretName())}
+	todo := ToDo{Text: fmt.Sprintf("no Secret with the CA is found in the pods' spec; put it into %s as ca.crt", g.caSecretName())}
 	if !path.IsAbs(ca.Path) {
 		todo.Text += " (set CA_FILE first)"
 		todo.Command = g.kubectlCommand("create", "secret", "generic", g.caSecretName()) + ` --from-file=ca.crt="${CA_FILE:?}"`

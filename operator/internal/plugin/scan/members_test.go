@@ -88,7 +88,7 @@ func TestMembers(t *testing.T) {
 		"Job": {objects{podOf("batch/v1 Job dump", "dump-x", "app: dump")}, "dump (Job dump): dump-x; Assent guards no pods of a Job"},
 		"Rook": {
 			objects{podOf("Deployment mon-a", "mon-a-x", "app: mon"), podOf("Deployment mon-b", "mon-b-x", "app: mon"), above("mon-a", "CephCluster c"), above("mon-b", "CephCluster c")},
-			"mon (CephCluster c): mon-a-x mon-b-x; Assent should stay out: Rook asks Ceph, and rearranges its own PDBs in a drain",
+			"mon (CephCluster c): mon-a-x mon-b-x; Assent should stay out: Rook checks Ceph's health, and adjusts its own PDBs in a drain",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,7 +123,7 @@ func TestTargetsOfPods(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := scanned(t, Request{}, c.all...)[0]
 			if c.want == "" {
-				require.Contains(t, a.Plan.Problem, "no lasting label")
+				require.Contains(t, a.Plan.Problem, "no stable label")
 				require.Empty(t, a.Command)
 				return
 			}

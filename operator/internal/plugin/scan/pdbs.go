@@ -99,7 +99,7 @@ func (g *group) pdbRisks(pods int, guarded bool) (all []risk) {
 		if allowed == 0 && c.byRole[at] != nil {
 			all = append(all, risk{pauses, fmt.Sprintf("PodDisruptionBudget %s keeps %s: a drain waits until that role has moved", name, joinFirstNames(c.byRole[at]))})
 		} else if allowed == 0 {
-			all = append(all, risk{blocks, fmt.Sprintf("PodDisruptionBudget %s lets no pod go: a drain waits for ever", name)})
+			all = append(all, risk{blocks, fmt.Sprintf("PodDisruptionBudget %s allows no eviction: a drain waits for ever", name)})
 		}
 		atOnce += min(allowed, c.pods[at])
 	}
@@ -115,7 +115,7 @@ func (g *group) pdbRisks(pods int, guarded bool) (all []risk) {
 	case g.system != nil && g.system.hasQuorum && 2*atOnce >= pods:
 		all = append(all, risk{takesDown, lets + ", which may cost the quorum"})
 	case len(c.pods) > 1 && atOnce > 1:
-		all = append(all, risk{weakens, lets + ": each PDB counts alone"})
+		all = append(all, risk{weakens, lets + ": each PDB counts only its own pods"})
 	}
 	return all
 }

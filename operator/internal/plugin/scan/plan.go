@@ -59,7 +59,7 @@ func (g *group) planGuard(now guardState) Plan {
 		p.Problem = "its sets have the policies " + strings.Join(chosen, " and ") + "; choose one"
 		p.Instead = g.guardCommand(chosen[0])
 	case now.own != nil && (now.targeted || owned):
-		p.Problem = fmt.Sprintf("Policy %s decides for a part of it; let its spec.targets select all of it, and write spec.application: %s", now.own.Name, g.name)
+		p.Problem = fmt.Sprintf("Policy %s covers only some of the application's sets; make its spec.targets select all of them, and write spec.application: %s", now.own.Name, g.name)
 		p.Instead = g.kubectlCommand("edit", "policies.assent.dev", now.own.Name)
 	case owned:
 		g.planWithTargets(&p)
@@ -91,7 +91,7 @@ func (g *group) whyUnsupported() string {
 	m := g.members[0]
 	switch {
 	case m.Labels["rook_cluster"] != "" || strings.HasPrefix(m.owner, "CephCluster "):
-		return "Assent should stay out: Rook asks Ceph, and rearranges its own PDBs in a drain"
+		return "Assent should stay out: Rook checks Ceph's health, and adjusts its own PDBs in a drain"
 	case m.isDedicatedController():
 		return "the ACM cannot see Strimzi's dedicated controllers, which admit only the cluster's own certificates; the brokers' policy counts their votes"
 	case m.kind == "Job" || m.kind == "CronJob" || m.kind == "DaemonSet":
@@ -124,10 +124,10 @@ func (g *group) planWithTargets(p *Plan) {
 	targets := g.findTargets()
 	switch {
 	case targets == nil && g.isPodGroup():
-		p.Problem = "no lasting label tells its pods from all other pods and StatefulSets; give them one, such as app.kubernetes.io/instance"
+		p.Problem = "no stable label distinguishes its pods from all other pods and StatefulSets; give them one, such as app.kubernetes.io/instance"
 		return
 	case targets == nil:
-		p.Problem = g.runBy() + " owns it and may drop a label, and no label of its own tells it from the other sets; have the owner set one, or label it all the same"
+		p.Problem = g.runBy() + " owns it and may drop a label, and no label distinguishes it from the other sets; have the owner set one, or label it anyway"
 		p.Instead = g.guardCommand(p.Policy)
 		return
 	}

@@ -169,7 +169,7 @@ func TestRisks(t *testing.T) {
 		{objects{sized(0, db.DeepCopy())}, ""},
 		{objects{set("db", "image: etcd", "labels: {assent.dev/policy: etcd}"), ours}, ""},
 		{objects{db, budget("b", "log", "maxUnavailable: 1")}, "no PodDisruptionBudget for db: drains may take all pods at once"},
-		{objects{db, budget("b", "db", "minAvailable: 67%")}, "PodDisruptionBudget b lets no pod go: a drain waits for ever"},
+		{objects{db, budget("b", "db", "minAvailable: 67%")}, "PodDisruptionBudget b allows no eviction: a drain waits for ever"},
 		{objects{db, one, budget("two", "db", "maxUnavailable: 1")}, "PodDisruptionBudgets one and two both select db: a drain waits for ever"},
 		{objects{db, budget("b", "db", "maxUnavailable: 34%")}, "2 of 3 pods may be evicted at once, which may cost the quorum"},
 		{objects{set("db", "image: spilo"), budget("b", "db", "maxUnavailable: 2")}, ""},
@@ -181,7 +181,7 @@ func TestRisks(t *testing.T) {
 		{objects{db, one, pod("db-0", "a", "True"), pod("db-1", "a", "False")}, "several members on one node: a has 2; not ready already: db-1"},
 		{
 			objects{set("db", "image: spilo", release), set("db-read", "image: spilo", release), one, budget("b", "db-read", "maxUnavailable: 1")},
-			"2 of 6 pods may be evicted at once: each PDB counts alone",
+			"2 of 6 pods may be evicted at once: each PDB counts only its own pods",
 		},
 		{objects{diskless, one}, "db has no persistent volume: an evicted pod loses its data"},
 		{objects{sized(1, db.DeepCopy())}, "a single instance: it is down while its pod moves"},

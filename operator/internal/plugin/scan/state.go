@@ -105,9 +105,9 @@ func (g *group) policyEffect(policy string, own *v1alpha1.Policy) (holds bool, t
 	case own != nil && own.Spec.Mode == v1alpha1.PolicyObserve:
 		return false, fmt.Sprintf("no: Policy %s has mode Observe", policy)
 	case g.in.NotInstalled:
-		return false, fmt.Sprintf("no: it asks for policy %s, and Assent is not installed", policy)
+		return false, fmt.Sprintf("no: it is assigned policy %s, and Assent is not installed", policy)
 	case withoutStandIn >= 0 && !g.in.StandInsUnknown:
-		return false, fmt.Sprintf("no: %s asks for policy %s, and that has no effect", g.members[withoutStandIn].Name, policy)
+		return false, fmt.Sprintf("no: %s is assigned policy %s, and that has no effect", g.members[withoutStandIn].Name, policy)
 	case g.in.FromFiles:
 		return true, "once applied, by policy " + policy
 	}

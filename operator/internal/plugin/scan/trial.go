@@ -16,7 +16,7 @@ func (g *group) planTrial(p *Plan) {
 	switch {
 	case p.Problem != "":
 	case guarded:
-		p.Problem = "it is guarded already, and --observe would end that; to want that, give its Policy mode: Observe, or run guard --off first"
+		p.Problem = "it is guarded already, and --observe would end that; to observe only, set mode: Observe in its Policy, or run guard --off first"
 		p.Instead = ""
 	case observes(own):
 	case own != nil:
