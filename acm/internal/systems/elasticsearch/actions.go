@@ -10,5 +10,5 @@ import (
 // Act keeps shards off a node that is to leave and takes that back, without an agent.
 func Act(ctx context.Context, r agent.Remote) error {
 	port := r.Port(defaultPort)
-	return own.Act(ctx, r, r.Beside(portAnnotation, port), r.Addresses(portAnnotation, port))
+	return own.Act(ctx, r, r.SubjectSidecar(portAnnotation, port), r.Addresses(portAnnotation, port))
 }

@@ -35,8 +35,8 @@ func newCluster(answers map[string]ask.Answer[node], known map[string]*node) *cl
 			k.podOf[n.id] = pod
 		}
 	}
-	if match.Several(ask.Values(answers), func(n *node) string { return n.cluster }) {
-		match.Drop(answers)
+	if match.HasSeveralClusters(ask.Values(answers), func(n *node) string { return n.cluster }) {
+		match.DropAnswers(answers)
 		k.noState = match.SeveralClusters
 	}
 	k.elect()

@@ -103,7 +103,7 @@ func (c *Collector) conn(question context.Context, address, ip string) (*grpc.Cl
 		grpc.WithChainUnaryInterceptor((&user{secrets: secrets}).call, bounded, in.call),
 		grpc.WithMaxHeaderListSize(bound.MaxGRPC),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			conn, err := (&net.Dialer{}).DialContext(ask.Dialing(ctx, question), "tcp", address)
+			conn, err := (&net.Dialer{}).DialContext(ask.WithDialTrace(ctx, question), "tcp", address)
 			if err != nil {
 				return nil, err
 			}

@@ -53,7 +53,7 @@ func (c *Collector) facts(pods *facts.Table[facts.Pod], answers map[string]*answ
 // dropMixedClusters discards all answers when they come from different clusters. A member may have begun a new cluster,
 // or a foreign pod may have a deleted pod's address.
 func (c *Collector) dropMixedClusters(answers map[string]*answer) {
-	several := match.Several(answers, func(a *answer) string {
+	several := match.HasSeveralClusters(answers, func(a *answer) string {
 		if a.status == nil {
 			return ""
 		}

@@ -30,8 +30,8 @@ type cluster struct {
 
 func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[report]) *cluster {
 	k := &cluster{pods: pods, answers: answers, noQuorum: "no node answers", podOf: map[int32]string{}, nodeOf: map[string]int32{}, reading: map[string]bool{}}
-	if match.Several(ask.Values(answers), func(r *report) string { return r.cluster }) {
-		match.Drop(answers)
+	if match.HasSeveralClusters(ask.Values(answers), func(r *report) string { return r.cluster }) {
+		match.DropAnswers(answers)
 		k.noQuorum = match.SeveralClusters
 	}
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {

@@ -117,7 +117,7 @@ func (f flavor) run(t *testing.T) {
 			session(0, "SET GLOBAL rpl_semi_sync_source_timeout = 3600000", fmt.Sprint("SET GLOBAL rpl_semi_sync_source_enabled = ", on))
 		},
 		// Both threads say that they run.
-		Hold: func(on bool) {
+		Stall: func(on bool) {
 			if on {
 				locked = session(2, "LOCK TABLES app.t READ")
 				return

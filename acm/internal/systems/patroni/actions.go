@@ -9,5 +9,5 @@ import (
 
 // Act asks for a switchover, without an agent.
 func Act(ctx context.Context, r agent.Remote) error {
-	return own.Act(ctx, r, r.Beside(portAnnotation, r.Port(defaultPort)))
+	return own.Act(ctx, r, r.SubjectSidecar(portAnnotation, r.Port(defaultPort)))
 }

@@ -56,8 +56,8 @@ func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[memb
 // pass for a replica of the other.
 func ofOneCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]ask.Answer[member] {
 	answers, members := maps.Clone(answers), ask.Values(answers)
-	if match.Several(members, func(m *member) string { return "scope " + m.Patroni.Scope }) || twoLocks(pods, members) {
-		match.Drop(answers)
+	if match.HasSeveralClusters(members, func(m *member) string { return "scope " + m.Patroni.Scope }) || twoLocks(pods, members) {
+		match.DropAnswers(answers)
 	}
 	return answers
 }

@@ -53,8 +53,8 @@ func describe(s *state) *replicas.Server {
 	}
 	// Received is 0 while a standby still replays its own files (PostgreSQL's manual, pg_last_wal_receive_lsn).
 	if !s.Restores {
-		server.Source.AsksFrom = s.Received
-		server.Source.AsksOf = fmt.Sprint(s.System, "/", s.CheckpointTimeline)
+		server.Source.RequestedOffset = s.Received
+		server.Source.RequestedLog = fmt.Sprint(s.System, "/", s.CheckpointTimeline)
 	}
 	return server
 }

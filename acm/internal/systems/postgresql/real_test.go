@@ -132,7 +132,7 @@ func TestRealPostgreSQLAnswersAsRecorded(t *testing.T) {
 			run(0, "CREATE TABLE IF NOT EXISTS t (text text)", "INSERT INTO t SELECT repeat('x', 1000) FROM generate_series(1, 2000)")
 		},
 		Synchronous: func(on bool) { set(0, "synchronous_standby_names", on, `'ANY 1 ("db-1", "db-2")'`) },
-		Hold: func(on bool) {
+		Stall: func(on bool) {
 			run(2, map[bool]string{true: "SELECT pg_wal_replay_pause()", false: "SELECT pg_wal_replay_resume()"}[on])
 		},
 		Delay: func(on bool) { set(2, "recovery_min_apply_delay", on, "'1h'") },

@@ -41,7 +41,7 @@ func ReplicationKind(dir string) collectorapi.Kind {
 func serverOf(r *client.Replication) *replicas.Server {
 	info := r.Info
 	s := &replicas.Server{RequestsPerSecond: ask.Number(info["instantaneous_ops_per_sec"]), Connections: ask.Number(info["connected_clients"])}
-	s.Reached, s.Persists, s.DiskError = r.Reached, new(!r.Volatile), r.DiskError
+	s.ConnectionSettings, s.Persists, s.DiskError = r.Reached, new(!r.Volatile), r.DiskError
 	for _, line := range r.Replicas {
 		s.Links = append(s.Links, linkOf(r, ask.Fields(strings.ReplaceAll(line, ",", "\n"), "=")))
 	}

@@ -59,7 +59,7 @@ func replicate(t *testing.T, program string, replay func(secrets string) ct.Repl
 		Write:       func() { do(0, "SET", "text", strings.Repeat("x", 2_000_000)) },
 		Synchronous: func(on bool) { do(0, "CONFIG", "SET", "min-replicas-to-write", one[on]) },
 		// While it waits for a full copy, the replica only says that its link is down.
-		Hold: func(on bool) {
+		Stall: func(on bool) {
 			do(0, "CONFIG", "SET", "repl-diskless-sync-delay", 3600*one[on])
 			if on {
 				do(2, "REPLICAOF", "NO", "ONE")

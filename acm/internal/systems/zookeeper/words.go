@@ -48,7 +48,7 @@ func (w words) ask(ctx context.Context, address, word string) (string, error) {
 		return "", fmt.Errorf("%s: %w", word, bound.Size(maxReply))
 	}
 	text := string(reply)
-	if err := cmp.Or(memory.AllowanceOf(ctx).Spend(2*len(reply)), bound.Text(ctx, text)); err != nil {
+	if err := cmp.Or(memory.AllowanceOf(ctx).Spend(2*len(reply)), bound.SpendOnText(ctx, text)); err != nil {
 		return "", err
 	}
 	return text, refusal(word, text)

@@ -6,27 +6,29 @@ import (
 
 // Log drops a message that repeats the last message about its subject.
 type Log struct {
-	to   *slog.Logger
-	said map[string]string
+	logger      *slog.Logger
+	lastMessage map[string]string
 }
 
-// NewLog makes a log that has said nothing yet.
-func NewLog(to *slog.Logger) *Log { return &Log{to: to, said: map[string]string{}} }
+// NewLog returns a Log that writes to the logger.
+func NewLog(logger *slog.Logger) *Log {
+	return &Log{logger: logger, lastMessage: map[string]string{}}
+}
 
-// Say logs a message about the subject unless it was the last one.
-func (l *Log) Say(subject, message string, args ...any) {
+// InfoIfChanged logs a message, unless the last message about the subject had the same text and arguments.
+func (l *Log) InfoIfChanged(subject, message string, args ...any) {
 	text := message
 	for _, v := range args {
 		text += "\x00" + slog.AnyValue(v).String()
 	}
-	if l.said[subject] != text {
-		l.said[subject] = text
-		l.to.Info(message, args...)
+	if l.lastMessage[subject] != text {
+		l.lastMessage[subject] = text
+		l.logger.Info(message, args...)
 	}
 }
 
-// Forget lets the next message about the subject through.
-func (l *Log) Forget(subject string) { delete(l.said, subject) }
+// Forget drops the last message about the subject, so that the next one is logged.
+func (l *Log) Forget(subject string) { delete(l.lastMessage, subject) }
 
 // Clear forgets all subjects.
-func (l *Log) Clear() { clear(l.said) }
+func (l *Log) Clear() { clear(l.lastMessage) }

@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/acm/internal/process/await"
 )
 
-// Loop says where an agent finds its needs, and how often it looks. All fields are required.
+// Loop configures where an agent reads its needs, and how often. All fields are required.
 type Loop struct {
 	// PodInfo is the downward API file with the Pod's annotations.
 	PodInfo  string
@@ -20,62 +20,65 @@ type Loop struct {
 	Log      *slog.Logger
 }
 
-// Handler does what a need asks for and describes the result. It returns a Waiting when there is nothing to do now.
+// Handler meets one need and describes the result. It returns a Waiting error if there is nothing to do now.
 type Handler[P any] func(context.Context, Need[P]) (result string, err error)
 
-// Upkeep does what no need asks for, such as undoing a canceled need. It gets the open needs and describes what it did,
-// if anything.
+// Upkeep does the work for which no need exists, such as undoing a canceled need. It gets the open needs. It returns a description of
+// what it did, or "" if it did nothing.
 type Upkeep[P any] func(context.Context, []Need[P]) (did string, err error)
 
-// Waiting is a reason to leave everything as it is for now.
+// Waiting is an error with the reason why the agent changes nothing for now. It is not logged as a failure.
 type Waiting string
 
 func (w Waiting) Error() string { return string(w) }
 
-// Run handles the needs at once and then at each interval, until ctx ends. Failures are logged and tried again. Upkeep,
-// which may be nil, ends each round. Nothing runs while the needs cannot be read: unknown needs are not canceled.
+// Run handles the needs immediately and then at each interval, until ctx ends. Failures are logged and retried. Each round ends with
+// upkeep, which may be nil. Nothing runs while the needs cannot be read, because unknown needs must not be taken for canceled ones.
 func Run[P any](ctx context.Context, l Loop, handle Handler[P], upkeep Upkeep[P]) {
 	l.Log.Info("prepares what the pod's annotation "+Prefix+"needs asks for", "file", l.PodInfo)
-	needsLog, upkeepLog := NewLog(l.Log), NewLog(l.Log)
+	needsLog := NewLog(l.Log)
+	upkeepLog := NewLog(l.Log)
 	for ; ctx.Err() == nil; await.Sleep(ctx, l.Clock, l.Interval) {
 		needs, err := Needs[P](l.PodInfo)
 		if err != nil {
-			needsLog.Say("file", "cannot tell what is needed", "error", err.Error())
+			needsLog.InfoIfChanged("file", "cannot tell what is needed", "error", err.Error())
 			continue
 		}
 		needsLog.Forget("file")
-		handle.first(ctx, needs, needsLog)
+		handle.handleUntilOneActs(ctx, needs, needsLog)
 		if upkeep == nil {
 			continue
 		}
 		if did, err := upkeep(ctx, needs); err != nil {
-			upkeepLog.Say("cluster", "cannot look after the cluster; tried again", "error", err.Error())
+			upkeepLog.InfoIfChanged("cluster", "cannot look after the cluster; tried again", "error", err.Error())
 		} else if did != "" {
-			upkeepLog.Say("cluster", did)
+			upkeepLog.InfoIfChanged("cluster", did)
 		}
 	}
 }
 
-// first tries the needs until one changes something. The other needs may be out of date then.
-func (h Handler[P]) first(ctx context.Context, needs []Need[P], log *Log) {
+// handleUntilOneActs calls the handler for each need, and stops at the first success. That call has changed something, so the other
+// needs may be out of date.
+func (h Handler[P]) handleUntilOneActs(ctx context.Context, needs []Need[P], log *Log) {
 	if len(needs) == 0 {
 		log.Clear()
 	}
 	for _, n := range needs {
 		var wait Waiting
-		switch result, err := h(ctx, n); {
+		result, err := h(ctx, n)
+		switch {
 		case errors.As(err, &wait):
-			log.Say(n.String(), "nothing to do now", "need", n.String(), "operation", n.Operation, "why", wait.Error())
+			log.InfoIfChanged(n.String(), "nothing to do now", "need", n.String(), "operation", n.Operation, "why", wait.Error())
 		case err != nil:
-			log.Say(n.String(), "failed; tried again", "need", n.String(), "operation", n.Operation, "error", err.Error())
+			log.InfoIfChanged(n.String(), "failed; tried again", "need", n.String(), "operation", n.Operation, "error", err.Error())
 		default:
-			log.Say(n.String(), "done", "need", n.String(), "operation", n.Operation, "result", result)
+			log.InfoIfChanged(n.String(), "done", "need", n.String(), "operation", n.Operation, "result", result)
 			return
 		}
 	}
 }
 
-// Actions are what an agent can do for its own pod, by the action of a need.
+// Actions maps the action of a need to the function that performs it for the agent's own pod.
 type Actions map[string]func(context.Context) (result string, err error)
 
 // For returns a handler that acts only on needs whose subject is the pod.

@@ -10,19 +10,19 @@ import (
 	"strings"
 )
 
-// Prefix precedes what the operator writes on a Pod.
+// Prefix is the prefix of the annotations that the operator writes on a Pod.
 const Prefix = "assent.dev/"
 
-// Needs that agents of several systems know.
+// Actions that the agents of several systems support.
 const (
-	// TransferLeader is that leadership moves away from the subject.
+	// TransferLeader moves leadership away from the subject.
 	TransferLeader = "leader.transfer"
-	// RemoveMember is that the subject leaves the other members for good.
+	// RemoveMember removes the subject from its cluster permanently.
 	RemoveMember = "member.remove"
 )
 
-// Need is an entry of the annotation assent.dev/needs: what would make a pod's step safe. P are the parameters that the
-// agent knows.
+// Need is an entry of the annotation assent.dev/needs. It names an action that would make a pod's step safe. P is the type of the
+// parameters that the agent supports.
 type Need[P any] struct {
 	Operation  string `json:"operation"`
 	Pod        string `json:"pod"`
@@ -33,8 +33,8 @@ type Need[P any] struct {
 
 func (n Need[P]) String() string { return n.Action + " " + n.Subject }
 
-// Annotations reads those of the operator from a downward API file (fieldPath metadata.annotations): one line each, the
-// value quoted as in Go. Keys come without their prefix.
+// Annotations reads the operator's annotations from a downward API file (fieldPath metadata.annotations), and returns them without
+// Prefix. The file has one annotation on each line, with the value quoted as in Go.
 func Annotations(file string) (map[string]string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -47,7 +47,8 @@ func Annotations(file string) (map[string]string, error) {
 		if !found || !ours {
 			continue
 		}
-		if all[name], err = strconv.Unquote(value); err != nil {
+		all[name], err = strconv.Unquote(value)
+		if err != nil {
 			return nil, fmt.Errorf("reading the pod's annotation %s: %w", key, err)
 		}
 	}

@@ -29,7 +29,7 @@ import (
 type Remote struct {
 	Application decision.ApplicationRef
 	Need        v1alpha1.Need
-	// Undo asks for the opposite.
+	// Undo requests the opposite of the need's action.
 	Undo    bool
 	Pods    *facts.Table[facts.Pod]
 	Secrets credentials.Folder
@@ -38,16 +38,18 @@ type Remote struct {
 	Clock    clock.Clock
 }
 
-// Act meets a need of one system. Doing so twice is harmless.
+// Act meets a need of one system. It must be idempotent.
 type Act func(context.Context, Remote) error
 
-// Run acts, and reaches only the application's own pods. Agents dial what the servers name, and a server may name anything.
+// Run calls act with a time limit, and lets it connect only to the application's own pods. That is necessary because agents dial the
+// addresses that servers report, and a server may report any address.
 func (r Remote) Run(ctx context.Context, act Act) (err error) {
 	defer recovery.Catch(func(p *recovery.Panic) { err = fmt.Errorf("a fault of this ACM: %w", p) })
 	ctx, cancel := context.WithTimeout(ctx, v1alpha1.MaxCallSeconds*time.Second)
 	defer cancel()
 	given := ptr.Deref(r.Secrets.Given, credentials.Given{})
-	given.Route, given.Foreign = r.route, nil
+	given.Route = r.routeToOwnPod
+	given.Foreign = nil
 	r.Secrets.Given = &given
 	if err := act(ctx, r); err != nil {
 		return errors.New(bound.Reason(err))
@@ -55,27 +57,30 @@ func (r Remote) Run(ctx context.Context, act Act) (err error) {
 	return nil
 }
 
-func (r Remote) route(_ context.Context, address string) (string, error) {
+// routeToOwnPod replaces the host of an address with the IP of the pod that it refers to. It fails unless that pod is reachable.
+func (r Remote) routeToOwnPod(_ context.Context, address string) (string, error) {
 	_, port, err := net.SplitHostPort(address)
-	if p := r.Pods.Get(match.Pod(r.Pods, address)); err == nil && reachable(p) {
+	if p := r.Pods.Get(match.Pod(r.Pods, address)); err == nil && isReachable(p) {
 		return net.JoinHostPort(p.IP, port), nil
 	}
 	return "", fmt.Errorf("%.100s is no running pod of %s", address, r.Application.Name)
 }
 
-func reachable(p *facts.Pod) bool {
+// isReachable reports whether the pod belongs to the application, runs, and may be contacted.
+func isReachable(p *facts.Pod) bool {
 	return p != nil && p.Owned && p.Phase == "Running" && p.IP != "" && p.Unasked == ""
 }
 
-// Port is that of the manifest, or the given one.
+// Port returns the port in the manifest, or the given default.
 func (r Remote) Port(otherwise int) int { return collectorapi.Port(r.Settings, otherwise) }
 
-// Addresses are those of all running pods, the subject's first.
+// Addresses returns the addresses of all running pods. The subject's comes first.
 func (r Remote) Addresses(annotation string, port int) (all []string) {
 	pods := maps.Collect(r.Pods.All())
 	for _, name := range slices.Sorted(maps.Keys(pods)) {
-		switch p := pods[name]; {
-		case !reachable(p):
+		p := pods[name]
+		switch {
+		case !isReachable(p):
 		case name == r.Need.Subject:
 			all = slices.Insert(all, 0, ask.Address(p, annotation, port))
 		default:
@@ -85,29 +90,29 @@ func (r Remote) Addresses(annotation string, port int) (all []string) {
 	return all
 }
 
-// PodsByAddress names the running pod at each of Addresses.
+// PodsByAddress maps each address that Addresses returns to the name of its pod.
 func (r Remote) PodsByAddress(annotation string, port int) map[string]string {
 	all := map[string]string{}
 	for name, p := range r.Pods.All() {
-		if reachable(p) {
+		if isReachable(p) {
 			all[ask.Address(p, annotation, port)] = name
 		}
 	}
 	return all
 }
 
-// Beside is what an agent in the subject's pod would know. Server is empty if that pod does not run.
-func (r Remote) Beside(annotation string, port int) Sidecar {
+// SubjectSidecar returns the options that an agent in the subject's pod would have. Server is empty if that pod does not run.
+func (r Remote) SubjectSidecar(annotation string, port int) Sidecar {
 	s := Sidecar{
 		Loop: Loop{Clock: r.Clock, Log: slog.New(slog.DiscardHandler)}, Pod: r.Need.Subject, Secrets: r.Secrets, Namespace: r.Application.Namespace,
 	}
-	if p := r.Pods.Get(s.Pod); reachable(p) {
+	if p := r.Pods.Get(s.Pod); isReachable(p) {
 		s.Server = ask.Address(p, annotation, port)
 	}
 	return s
 }
 
-// Parameter is a text among the need's parameters; empty without it.
+// Parameter returns a string parameter of the need, or "" if there is none.
 func (r Remote) Parameter(name string) string {
 	var all map[string]any
 	if r.Need.Parameters == nil || json.Unmarshal(r.Need.Parameters.Raw, &all) != nil {
@@ -117,11 +122,11 @@ func (r Remote) Parameter(name string) string {
 	return text
 }
 
-// Do runs the need's action on the subject's own server.
-func (r Remote) Do(ctx context.Context, s Sidecar, actions Actions) error {
+// RunAction runs the need's action on the subject's own server.
+func (r Remote) RunAction(ctx context.Context, s Sidecar, actions Actions) error {
 	switch {
 	case actions[r.Need.Action] == nil || r.Undo:
-		return r.Unknown()
+		return r.UnknownAction()
 	case s.Server == "":
 		return fmt.Errorf("%.80s is no running pod of %s", s.Pod, r.Application.Name)
 	}
@@ -129,8 +134,8 @@ func (r Remote) Do(ctx context.Context, s Sidecar, actions Actions) error {
 	return err
 }
 
-// Unknown is the result of a need that the system has no action for. There is nothing to undo then.
-func (r Remote) Unknown() error {
+// UnknownAction returns the error for a need whose action the system does not support. For an undo it returns nil, since nothing was done.
+func (r Remote) UnknownAction() error {
 	if r.Undo {
 		return nil
 	}

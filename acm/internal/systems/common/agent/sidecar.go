@@ -12,21 +12,21 @@ import (
 	"assent.dev/assent/acm/internal/model/credentials"
 )
 
-// Sidecar is what every agent knows that runs in a container beside its server.
+// Sidecar has the options of every agent that runs in a container beside its server.
 type Sidecar struct {
 	Loop
-	// Pod is this one's name.
+	// Pod is the name of the agent's own pod.
 	Pod string
 	// Server is the address of the server in this pod.
 	Server string
-	// Secrets has what the servers want to see.
+	// Secrets has the credentials for the servers.
 	Secrets credentials.Folder
-	// Namespace is the pod's. A server that is reached by IP address may show a certificate for any Service there.
+	// Namespace is the pod's namespace. A server that is reached by IP address may present a certificate for any Service in it.
 	Namespace string
 }
 
-// Resolve returns the addresses behind HOST:PORT pairs, without the own one. A headless Service stands for all its
-// pods. A name that does not exist stands for none. Any other failure is an error, since a member may be hidden by it.
+// Resolve returns the sorted IP addresses, with ports, of the HOST:PORT pairs in peers. It omits the address own. A headless Service
+// resolves to all its pods, and a name that does not exist resolves to none. Any other failure is an error, since it may hide a member.
 func Resolve(ctx context.Context, peers []string, own string) ([]string, error) {
 	var all []string
 	for _, peer := range peers {
@@ -35,7 +35,9 @@ func Resolve(ctx context.Context, peers []string, own string) ([]string, error) 
 			return nil, err
 		}
 		found, err := net.DefaultResolver.LookupHost(ctx, host)
-		if unknown, ok := errors.AsType[*net.DNSError](err); err != nil && !(ok && unknown.IsNotFound) {
+		dnsErr, isDNSErr := errors.AsType[*net.DNSError](err)
+		notFound := isDNSErr && dnsErr.IsNotFound
+		if err != nil && !notFound {
 			return nil, err
 		}
 		for _, ip := range found {
@@ -51,8 +53,8 @@ func Resolve(ctx context.Context, peers []string, own string) ([]string, error) 
 // probeTimeout bounds a readiness probe, and keeps a silent client from holding a connection.
 const probeTimeout = 5 * time.Second
 
-// ServeReadiness answers the pod's readiness probe until it is stopped: 200, or 503 with the reason. An empty address
-// serves nothing.
+// ServeReadiness serves the pod's readiness probe until stop is called. It answers 200 if ready returns nil, and otherwise 503 with
+// the error. With an empty address it serves nothing.
 func ServeReadiness(address string, ready func(context.Context) error) (stop func(), err error) {
 	if address == "" {
 		return func() {}, nil
@@ -68,6 +70,6 @@ func ServeReadiness(address string, ready func(context.Context) error) (stop fun
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})}
-	go func() { _ = server.Serve(listener) }() //nolint:errcheck // the probe fails then, which says it
+	go func() { _ = server.Serve(listener) }() //nolint:errcheck // an error shows as a failing probe
 	return func() { _ = server.Close() }, nil
 }

@@ -1,4 +1,4 @@
-// Package ask puts a question to all pods of an application in parallel. Each pod has its own time-out, so no pod
+// Package ask queries all pods of an application in parallel. Each pod has its own time-out, so no pod
 // delays another.
 package ask
 
@@ -19,14 +19,14 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// Timeout bounds everything that is asked of one pod, unless WithTimeout allows more.
+// Timeout is the time limit for all requests to one pod in one collection, unless WithTimeout allows more.
 const Timeout = time.Second
 
 // MaxTimeout bounds timeout_seconds. Every step waits for a new collection, and one pod that hangs makes the collection take this long.
 const MaxTimeout = 10 * time.Second
 
-// timedOut begins the Failure of a pod that has not answered in time.
-const timedOut = "no answer within "
+// timedOutPrefix begins the Failure of a pod that has not answered in time.
+const timedOutPrefix = "no answer within "
 
 // NotRun is the value of Refused for a pod that has no process.
 const NotRun = "Kubernetes does not run the pod"
@@ -55,17 +55,18 @@ func (a Answer[T]) Unanswered(m *facts.Member, fields ...string) {
 		}
 		return
 	}
-	m.Healthy, m.CaughtUp = new(false), new(false)
+	m.Healthy = new(false)
+	m.CaughtUp = new(false)
 }
 
-// Errs reports whether the question ended in an error. A time-out and a closed port are none: those are signs of a member that hangs.
+// Errs reports whether the query failed with an error. A time-out and a closed port do not count: they indicate a member that hangs.
 func (a Answer[T]) Errs() bool {
-	return a.Failure != "" && !strings.HasPrefix(a.Failure, timedOut) && !strings.HasPrefix(a.Failure, NotListening)
+	return a.Failure != "" && !strings.HasPrefix(a.Failure, timedOutPrefix) && !strings.HasPrefix(a.Failure, NotListening)
 }
 
-// Pods asks every running pod and returns an Answer for every pod, by name. Each question ends after Timeout, but see WithTimeout and Patiently.
-// A question that returns neither a value nor an error is a Failure. If a question panics, so does Pods.
-func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx context.Context, p *facts.Pod) (*T, error)) map[string]Answer[T] {
+// Pods calls query for every running pod, and returns an Answer for every pod, by name. Each call ends after Timeout, unless WithTimeout
+// or Patiently allows more. A call that returns neither a value nor an error is a Failure. If a call panics, so does Pods.
+func Pods[T any](ctx context.Context, s *facts.Snapshot, query func(ctx context.Context, p *facts.Pod) (*T, error)) map[string]Answer[T] {
 	answers := map[string]Answer[T]{}
 	var mu sync.Mutex
 	var asked recovery.Group
@@ -77,12 +78,12 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 			continue
 		}
 		asked.Go(func() {
-			ctx, cancel, late := limited(ctx)
+			ctx, cancel, timeoutText := withRequestTimeout(ctx)
 			defer cancel()
 			a := Answer[T]{Failure: p.Unasked}
 			if p.Unasked == "" {
-				says, err := question(ctx, p)
-				a = answerOf(p, says, err, late)
+				value, err := query(ctx, p)
+				a = answerOf(p, value, err, timeoutText)
 				if IsAsReleased(ctx) && IsConnectionRefused(err) {
 					a = Answer[T]{Refused: NotListening}
 				}
@@ -96,22 +97,23 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, question func(ctx conte
 	return answers
 }
 
-func answerOf[T any](p *facts.Pod, says *T, err error, late func() string) Answer[T] {
+// answerOf converts the result of querying one pod into an Answer.
+func answerOf[T any](p *facts.Pod, value *T, err error, timeoutText func() string) Answer[T] {
 	switch {
 	case IsConnectionRefused(err):
 		return ClosedPort[T](p, dialedPort(err))
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return Answer[T]{Failure: late()}
+		return Answer[T]{Failure: timeoutText()}
 	case err != nil:
 		return Answer[T]{Failure: bound.Reason(err)}
-	case says == nil:
+	case value == nil:
 		return Answer[T]{Failure: "no answer"}
 	}
-	return Answer[T]{Value: says}
+	return Answer[T]{Value: value}
 }
 
-// TimedOut returns the answer of a pod that has said nothing within Timeout.
-func TimedOut[T any]() Answer[T] { return Answer[T]{Failure: timedOut + Timeout.String()} }
+// TimedOut returns the answer of a pod that has not replied within Timeout.
+func TimedOut[T any]() Answer[T] { return Answer[T]{Failure: timedOutPrefix + Timeout.String()} }
 
 // ClosedPort returns the answer of a pod that refuses connections. If the pod is Ready, the ACM may have the wrong port,
 // so nothing is known of the member. The port may be empty.
@@ -136,7 +138,7 @@ func dialedPort(err error) string {
 	return ""
 }
 
-// Address is where the pod's process listens: at the port that the annotation names, else at the given one.
+// Address returns the pod's IP and port. The port comes from the annotation if that is a number, and otherwise from the argument.
 func Address(p *facts.Pod, annotation string, port int) string {
 	if n, err := strconv.Atoi(p.Annotations[annotation]); err == nil {
 		port = n

@@ -121,7 +121,7 @@ func TestPatiently(t *testing.T) {
 		dropped := net.Dialer{Control: func(string, string, syscall.RawConn) error { return context.DeadlineExceeded }}
 		require.Equal(t, fmt.Sprintf("no answer within 4s: port %d takes no connection", address.Port),
 			failure(ask.Patiently(t.Context(), 4*time.Second), func(ctx context.Context) error {
-				_, err := dropped.DialContext(ask.Dialing(t.Context(), ctx), "tcp", address.String())
+				_, err := dropped.DialContext(ask.WithDialTrace(t.Context(), ctx), "tcp", address.String())
 				return err
 			}))
 	})

@@ -7,22 +7,22 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Each is a whole collector for a system whose pods are all asked the same question. It never fails as a whole: what
-// a pod does not tell is unknown.
+// Each is a complete collector for a system whose pods all get the same query. A collection never fails as a whole: what
+// a pod does not report is unknown.
 type Each[T any] struct {
-	// Question asks one pod. It runs for all pods at once, and ends after Timeout.
+	// Question reads the state of one pod. It runs for all pods in parallel, and ends after Timeout.
 	Question func(ctx context.Context, p *facts.Pod) (*T, error)
-	// Facts turns the answers into facts. It asks nobody, so tests can give it recorded answers.
+	// Facts turns the answers into facts. It uses no network, so tests can pass recorded answers.
 	Facts func(s *facts.Snapshot, answers map[string]Answer[T], now time.Time) *facts.Facts
-	// Free ends connections. It may be nil.
+	// Free closes connections. It may be nil.
 	Free func()
 }
 
-// Collect asks every running pod.
+// Collect queries every running pod and returns the facts.
 func (e *Each[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	f := e.Facts(s, Pods(ctx, s, e.Question), now)
 	for _, m := range f.Members {
-		if m.Lag != nil && !finite(*m.Lag) { // a server says NaN, or the difference of two numbers is too large
+		if m.Lag != nil && !isFinite(*m.Lag) { // a server says NaN, or the difference of two numbers is too large
 			m.Lag = nil
 			m.SetUnknown("its lag is no finite number", "lag")
 		}
@@ -37,7 +37,7 @@ func (e *Each[T]) Close() {
 	}
 }
 
-// Values are the answers that came, by pod.
+// Values returns the values of the pods that have answered, by pod.
 func Values[T any](answers map[string]Answer[T]) map[string]*T {
 	values := map[string]*T{}
 	for pod, a := range answers {

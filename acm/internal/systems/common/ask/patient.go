@@ -8,18 +8,20 @@ import (
 	"time"
 )
 
-// NoConnection ends the Failure of a patient question whose packets get no reply at all, as behind a firewall.
+// NoConnection ends the Failure of a request under Patiently whose packets get no reply at all, as behind a firewall.
 const NoConnection = "takes no connection"
 
 type patienceKey struct{}
 
+// patience is the time limit that all requests under Patiently share.
 type patience struct {
 	length time.Duration
 	end    time.Time
 }
 
-// Patiently is for questions whose answers people read, and on which no decision waits. They log in each time, and a busy server can need
-// more than Timeout to check a password. All questions share the time, so a pod that hangs costs it once.
+// Patiently gives all requests with the returned context one shared time limit, so a pod that hangs costs that time only once.
+// It is for requests whose answers people read, and on which no decision waits. Those log in each time, and a busy server can need
+// more than Timeout to check a password.
 func Patiently(ctx context.Context, length time.Duration) context.Context {
 	return context.WithValue(ctx, patienceKey{}, patience{length, time.Now().Add(length)}) //nolint:forbidigo // contexts run on the real clock
 }
@@ -42,59 +44,61 @@ func TimeLimit(ctx context.Context, usual time.Duration) time.Duration {
 	return max(usual, timeout)
 }
 
-// Within bounds other work of a collection, such as a mapping, and is as patient as its questions.
+// Within limits other work of a collection, such as a mapping. The limit is least, or that of the collection's requests if it is longer.
 func Within(ctx context.Context, least time.Duration) (context.Context, context.CancelFunc) {
 	p, _ := ctx.Value(patienceKey{}).(patience)
 	return context.WithTimeout(ctx, max(TimeLimit(ctx, least), time.Until(p.end))) //nolint:forbidigo // as above
 }
 
-// limited bounds one question. The function words its time-out.
-func limited(ctx context.Context) (_ context.Context, _ context.CancelFunc, late func() string) {
+// withRequestTimeout limits the requests to one pod. After a time-out, timeoutText returns the text for Answer.Failure.
+func withRequestTimeout(ctx context.Context) (_ context.Context, _ context.CancelFunc, timeoutText func() string) {
 	p, patient := ctx.Value(patienceKey{}).(patience)
 	if !patient {
 		limit := TimeLimit(ctx, Timeout)
 		ctx, cancel := context.WithTimeout(ctx, limit)
-		return ctx, cancel, func() string { return timedOut + limit.String() }
+		return ctx, cancel, func() string { return timedOutPrefix + limit.String() }
 	}
-	d := &dials{replied: map[string]bool{}}
+	d := &dialLog{replied: map[string]bool{}}
 	// Every net.Dialer calls these two, whatever the protocol.
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		ConnectStart: func(_, address string) { d.note(address, false) },
+		ConnectStart: func(_, address string) { d.record(address, false) },
 		ConnectDone: func(_, address string, err error) {
-			d.note(address, err == nil || IsConnectionRefused(err))
+			d.record(address, err == nil || IsConnectionRefused(err))
 		},
 	})
 	ctx, cancel := context.WithTimeout(ctx, max(Timeout, time.Until(p.end))) //nolint:forbidigo // as above
-	return ctx, cancel, func() string { return timedOut + p.length.String() + d.unreplied() }
+	return ctx, cancel, func() string { return timedOutPrefix + p.length.String() + d.describeUnreplied() }
 }
 
-// Dialing is for a library that dials with a context of its own: the dial then counts for the question.
-func Dialing(dial, question context.Context) context.Context {
-	if trace := httptrace.ContextClientTrace(question); trace != nil && httptrace.ContextClientTrace(dial) == nil {
+// WithDialTrace copies the trace of a request's context to a dial's context, so that the dial is recorded for that request.
+// It is for a library that dials with a context of its own.
+func WithDialTrace(dial, request context.Context) context.Context {
+	trace := httptrace.ContextClientTrace(request)
+	if trace != nil && httptrace.ContextClientTrace(dial) == nil {
 		return httptrace.WithClientTrace(dial, trace)
 	}
 	return dial
 }
 
-// dials are those of one question, by address.
-type dials struct {
+// dialLog records the addresses that were dialed for one pod, and whether each has ever replied.
+type dialLog struct {
 	mu      sync.Mutex
 	replied map[string]bool
 }
 
-func (d *dials) note(address string, replied bool) {
+func (d *dialLog) record(address string, replied bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.replied[address] = d.replied[address] || replied
 }
 
-// unreplied names a port that was dialed in vain; empty when there is none.
-func (d *dials) unreplied() (text string) {
+// describeUnreplied returns a suffix for Answer.Failure that names a port that has never replied, or "" if there is none.
+func (d *dialLog) describeUnreplied() (text string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for address, replied := range d.replied {
 		if _, port, err := net.SplitHostPort(address); err == nil && !replied {
-			text = max(text, ": port "+port+" "+NoConnection) // always the same one
+			text = max(text, ": port "+port+" "+NoConnection) // max makes the choice independent of the map's order
 		}
 	}
 	return text

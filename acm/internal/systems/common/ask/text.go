@@ -20,13 +20,13 @@ func Fields(text, separator string) map[string]string {
 // Number parses a value of an answer. It returns nil, which is unknown, for anything but a finite number.
 func Number(text string) *float64 {
 	n, err := strconv.ParseFloat(text, 64)
-	if err != nil || !finite(n) {
+	if err != nil || !isFinite(n) {
 		return nil
 	}
 	return &n
 }
 
-// List returns the texts as raw facts have a list: as decoded JSON, and never null.
+// List converts strings to the form that a list has in raw facts: decoded JSON, and never null.
 func List(texts []string) []any {
 	list := make([]any, len(texts))
 	for i, text := range texts {
@@ -35,5 +35,5 @@ func List(texts []string) []any {
 	return list
 }
 
-// finite says whether JSON has a way to write the number.
-func finite(n float64) bool { return !math.IsNaN(n) && !math.IsInf(n, 0) }
+// isFinite reports whether n is neither NaN nor infinite. JSON cannot encode those.
+func isFinite(n float64) bool { return !math.IsNaN(n) && !math.IsInf(n, 0) }

@@ -1,5 +1,5 @@
-// Package bound has what all protocol clients need so that no reply stops the ACM: limits for what a reply lists and names, and
-// connections that withhold a reply from a library that would believe it.
+// Package bound keeps a server's reply from stopping the ACM. It has limits for the lists and names in a reply, and connections
+// that check a reply before a client library reads it.
 package bound
 
 import (
@@ -16,21 +16,22 @@ const (
 	// MaxName is how many bytes a name may have that facts repeat for each shard. Kafka allows 249 for a topic, Elasticsearch 255
 	// for an index, and AMQP 255 for a queue.
 	MaxName = 255
-	// MaxReason is how many bytes of a reason are kept. Servers choose the words, and facts repeat them for each field and pod.
+	// MaxReason is how many bytes of a reason are kept. A reason may quote a server, and facts repeat it for each field and pod.
 	MaxReason = 1000
-	// MaxGRPC is how many bytes a message or its headers may have. etcd lists 300 members in it.
+	// MaxGRPC is how many bytes a message or its headers may have. That is enough for etcd to list 300 members.
 	MaxGRPC = 64 << 10
 
-	// A line of a text becomes an entry of a map or a struct, and a word a place in a slice.
-	costOfLine, costOfWord = 128, 32
+	// The memory, in bytes, that parsed text takes. A line becomes an entry of a map or a struct, and a word an element of a slice.
+	costOfLine = 128
+	costOfWord = 32
 )
 
-// Size is the error for a reply of more than most bytes, which are whole KiB.
-func Size(most int) error {
-	if most%(1<<20) == 0 {
-		return fmt.Errorf("answers with more than %d MiB", most>>20)
+// Size returns the error for a reply of more than maxBytes, which must be a whole number of KiB.
+func Size(maxBytes int) error {
+	if maxBytes%(1<<20) == 0 {
+		return fmt.Errorf("answers with more than %d MiB", maxBytes>>20)
 	}
-	return fmt.Errorf("answers with more than %d KiB", most>>10)
+	return fmt.Errorf("answers with more than %d KiB", maxBytes>>10)
 }
 
 // Members fails if one of the counts is more than MaxMembers.
@@ -43,7 +44,7 @@ func Members(counts ...int) error {
 	return nil
 }
 
-// Names fails if one of them is longer than MaxName.
+// Names fails if one of the names is longer than MaxName.
 func Names(names ...string) error {
 	for _, name := range names {
 		if len(name) > MaxName {
@@ -53,7 +54,7 @@ func Names(names ...string) error {
 	return nil
 }
 
-// Reason is the error's text, cut to MaxReason.
+// Reason returns the error's text, cut to MaxReason.
 func Reason(err error) string {
 	text := err.Error()
 	if len(text) <= MaxReason {
@@ -62,8 +63,8 @@ func Reason(err error) string {
 	return strings.ToValidUTF8(text[:MaxReason], "") + "..."
 }
 
-// Text spends what a text will take once it is split into lines, and into words at spaces and commas.
-func Text(ctx context.Context, text string) error {
+// SpendOnText charges the collection's memory allowance for splitting a text into lines, and into words at spaces and commas.
+func SpendOnText(ctx context.Context, text string) error {
 	cost := 0
 	for _, c := range text {
 		switch {

@@ -5,14 +5,14 @@ import (
 	"syscall"
 )
 
-// Conn shows all that is read to scan before the library gets it. Once scan fails, the library gets only that error.
+// Conn returns a connection that passes all data to scan before the reader gets it. Once scan fails, every Read returns that error.
 //
-// A plain connection's socket stays in sight. Libraries look at it to drop an idle connection that the server has closed.
+// If conn is a syscall.Conn, so is the result. Libraries use the socket to detect an idle connection that the server has closed.
 func Conn(conn net.Conn, scan func(data []byte) error) net.Conn {
-	c := &scanned{Conn: conn, scan: scan}
+	c := &scannedConn{Conn: conn, scan: scan}
 	if socket, ok := conn.(syscall.Conn); ok {
 		return struct {
-			*scanned
+			*scannedConn
 			socketOf
 		}{c, socket}
 	}
@@ -22,19 +22,20 @@ func Conn(conn net.Conn, scan func(data []byte) error) net.Conn {
 // socketOf is syscall.Conn under a name that can be embedded beside a net.Conn.
 type socketOf interface{ syscall.Conn }
 
-type scanned struct {
+type scannedConn struct {
 	net.Conn
 	scan   func([]byte) error
 	failed error
 }
 
-// Read withholds what scan refuses.
-func (c *scanned) Read(into []byte) (int, error) {
+// Read returns the next data, or the error of scan in place of data that scan rejects.
+func (c *scannedConn) Read(into []byte) (int, error) {
 	if c.failed != nil {
 		return 0, c.failed
 	}
 	n, err := c.Conn.Read(into)
-	if c.failed = c.scan(into[:n]); c.failed != nil {
+	c.failed = c.scan(into[:n])
+	if c.failed != nil {
 		return 0, c.failed
 	}
 	return n, err
@@ -43,36 +44,43 @@ func (c *scanned) Read(into []byte) (int, error) {
 // Header is the beginning of a message of Kafka, MongoDB or MySQL. It declares the length.
 type Header = [4]byte
 
-// Frames follows a stream of messages that each begin with a Header.
+// Frames splits a stream into messages that each begin with a Header, and checks them.
 type Frames struct {
-	// Length says how many bytes follow the header. It is called before the library can allocate them.
+	// Length returns how many bytes follow the header. It is called before the library can allocate them.
 	Length func(Header) (int, error)
-	// Check sees those bytes before the library has the last of them. It may be nil.
+	// Check validates those bytes before the library gets the last of them. It may be nil.
 	Check func(Header, []byte) error
 
 	header Header
-	// begun is how much of the header has come, and lacking how much of the body has not.
-	begun, lacking int
-	body           []byte
+	// headerBytes is how much of the header has arrived.
+	headerBytes int
+	// missingBytes is how much of the body has not arrived yet.
+	missingBytes int
+	body         []byte
 }
 
-// Scan takes the next bytes of the stream.
+// Scan consumes the next bytes of the stream. It returns the first error of Length or Check.
 func (f *Frames) Scan(data []byte) (err error) {
 	for len(data) > 0 {
-		if f.begun < len(f.header) {
-			n := copy(f.header[f.begun:], data)
-			if f.begun, data = f.begun+n, data[n:]; f.begun < len(f.header) {
+		if f.headerBytes < len(f.header) {
+			n := copy(f.header[f.headerBytes:], data)
+			f.headerBytes += n
+			data = data[n:]
+			if f.headerBytes < len(f.header) {
 				return nil
 			}
-			if f.lacking, err = f.Length(f.header); err != nil {
+			f.missingBytes, err = f.Length(f.header)
+			if err != nil {
 				return err
 			}
 		}
-		n := min(f.lacking, len(data))
+		n := min(f.missingBytes, len(data))
 		if f.Check != nil {
 			f.body = append(f.body, data[:n]...)
 		}
-		if f.lacking, data = f.lacking-n, data[n:]; f.lacking > 0 {
+		f.missingBytes -= n
+		data = data[n:]
+		if f.missingBytes > 0 {
 			return nil
 		}
 		if f.Check != nil {
@@ -80,7 +88,8 @@ func (f *Frames) Scan(data []byte) (err error) {
 				return err
 			}
 		}
-		f.begun, f.body = 0, nil
+		f.headerBytes = 0
+		f.body = nil
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-// Package collectorapi says what a collector is, and reads the settings that a manifest gives it.
+// Package collectorapi defines the Collector interface, and reads a collector's settings from a manifest.
 package collectorapi
 
 import (
@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Collector asks one application's processes how they are. One goroutine at a time uses it.
+// Collector reads the state of one application's processes. One goroutine at a time uses it.
 type Collector interface {
 	// Collect asks all pods in parallel and returns the current facts. What a pod does not report is unknown, with the
 	// reason. An error means that there are no facts at all, for example because the settings are wrong. Now is when
@@ -19,5 +19,5 @@ type Collector interface {
 	Close()
 }
 
-// Kind makes the collector of one application. Settings are the manifest's; they may be nil.
+// Kind creates the collector of one application. The settings come from the manifest, and may be nil.
 type Kind func(a decision.ApplicationRef, settings map[string]any) Collector

@@ -18,7 +18,7 @@ import (
 // givenSetting is the key under which a collector's settings have a Policy's credentials. No JSON decodes to that type.
 const givenSetting = "\x00given"
 
-// Credentials are what a collector shows: those of the application's Policy, else those in the directory of --secrets.
+// Credentials returns a collector's credentials: those of the application's Policy, or else those in dir, the directory of --secrets.
 func Credentials(dir string, a decision.ApplicationRef, settings map[string]any) credentials.Folder {
 	folder := credentials.Of(dir, a)
 	folder.Given, _ = settings[givenSetting].(*credentials.Given)
@@ -44,8 +44,9 @@ func Port(settings map[string]any, otherwise int) int {
 // Read decodes a manifest's settings into a collector's own type, and refuses unknown keys. It skips the port, which
 // the manifest has beside the settings.
 func Read(settings map[string]any, into any) error {
-	if port, some := settings["port"]; some {
-		if _, beside := port.(int); !beside {
+	if port, hasPort := settings["port"]; hasPort {
+		// The manifest's own port is an int. A port inside "settings" is decoded as another type.
+		if _, fromManifest := port.(int); !fromManifest {
 			return errors.New(`port: write it beside "settings", not in them`)
 		}
 	}
@@ -64,8 +65,8 @@ func Read(settings map[string]any, into any) error {
 	return Decode(text, into)
 }
 
-// unknownSetting finds the first key, at any depth, that a type has no field for. A type that reads JSON by itself is
-// left to it.
+// unknownSetting returns an error for the first key, at any depth, for which the type t has no field. It does not check a type that
+// implements json.Unmarshaler. The argument at is the path of value, for the error.
 func unknownSetting(value any, t reflect.Type, at string) error {
 	if t.Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		return nil
@@ -81,12 +82,16 @@ func unknownSetting(value any, t reflect.Type, at string) error {
 		}
 		return first
 	}
-	if !isObject || t.Kind() != reflect.Struct || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+	if !isObject || t.Kind() != reflect.Struct {
+		return nil
+	}
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		return nil
 	}
 	fields := map[string]reflect.Type{}
 	for i := range t.NumField() {
-		if name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); name != "" {
+		name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
+		if name != "" {
 			fields[name] = t.Field(i).Type
 		}
 	}
@@ -102,7 +107,7 @@ func unknownSetting(value any, t reflect.Type, at string) error {
 	return nil
 }
 
-// Decode reads JSON into a type of the reader's own. Keys that it does not have are refused.
+// Decode decodes JSON into a value, and rejects keys for which the value has no field.
 func Decode(text []byte, into any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()

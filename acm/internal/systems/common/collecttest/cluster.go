@@ -1,5 +1,5 @@
-// Package collecttest runs the real servers of an application on loopback addresses, so that its collector can be asked
-// what it makes of them. It records their answers, and replays them in the quick tests.
+// Package collecttest runs the real servers of an application on loopback addresses, to test its collector against them.
+// It records their answers, and replays them in the unit tests.
 package collecttest
 
 import (
@@ -26,7 +26,7 @@ type Cluster struct {
 	// Set names the pods; Network is the first three numbers of their addresses, such as "127.0.67".
 	Set, Network string
 	Collector    collectorapi.Collector
-	// Command makes the server with the index.
+	// Command returns the command that runs the server with the index.
 	Command func(index int) *exec.Cmd
 
 	commands map[int]*exec.Cmd
@@ -36,21 +36,21 @@ type Cluster struct {
 	starting int
 }
 
-// Need fails the test unless the file or program is there, and says which Debian package has it.
-func Need(t *testing.T, program, debian string) string {
+// Need returns the path of a binary. If the binary is missing, it fails the test and names the Debian package to install.
+func Need(t *testing.T, binary, debian string) string {
 	t.Helper()
-	path, err := exec.LookPath(program)
+	path, err := exec.LookPath(binary)
 	require.NoError(t, err, "the real server is needed; as root: apt-get install --no-install-recommends %s", debian)
 	return path
 }
 
-// Pod is the name of the pod with the index.
+// Pod returns the name of the pod with the index.
 func (c *Cluster) Pod(index int) string { return fmt.Sprintf("%s-%d", c.Set, index) }
 
-// Address is where the server with the index listens.
+// Address returns the IP address of the server with the index.
 func (c *Cluster) Address(index int) string { return fmt.Sprintf("%s.%d", c.Network, index+1) }
 
-// Index is that of a pod.
+// Index returns the index in a pod's name.
 func (c *Cluster) Index(pod string) int {
 	var index int
 	_, err := fmt.Sscanf(pod, c.Set+"-%d", &index)
@@ -62,7 +62,9 @@ func (c *Cluster) Index(pod string) int {
 func (c *Cluster) Start(indices ...int) {
 	c.T.Helper()
 	if c.commands == nil {
-		c.commands, c.running, c.logs = map[int]*exec.Cmd{}, map[int]*child.Running{}, map[int]*child.Buffer{}
+		c.commands = map[int]*exec.Cmd{}
+		c.running = map[int]*child.Running{}
+		c.logs = map[int]*child.Buffer{}
 	}
 	for _, i := range indices {
 		cmd := c.Command(i)
@@ -72,7 +74,8 @@ func (c *Cluster) Start(indices ...int) {
 		cmd.Stdout, cmd.Stderr = c.logs[i], c.logs[i]
 		running, err := child.Start(cmd)
 		require.NoError(c.T, err)
-		c.commands[i], c.running[i] = cmd, running
+		c.commands[i] = cmd
+		c.running[i] = running
 		c.starting++
 		c.T.Cleanup(func() { c.Kill(i) })
 	}
@@ -89,7 +92,7 @@ func (c *Cluster) Kill(indices ...int) {
 	}
 }
 
-// Stop asks servers to end, one after the other, and waits until they have.
+// Stop sends SIGTERM to one server after the other, and waits for each to exit.
 func (c *Cluster) Stop(indices ...int) {
 	for _, i := range indices {
 		c.Signal(i, syscall.SIGTERM)
@@ -104,26 +107,26 @@ func (c *Cluster) Freeze(index int) {
 	require.NoError(c.T, child.Freeze(c.commands[index].Process.Pid))
 }
 
-// Signal reaches every process of the server, such as one behind a start script. One that has ended by itself is no
-// error.
+// Signal sends a signal to every process of the server, including one behind a start script. It is no error if the server has
+// already exited.
 func (c *Cluster) Signal(index int, signal syscall.Signal) {
 	if err := syscall.Kill(-c.commands[index].Process.Pid, signal); err != nil {
 		c.T.Logf("%s: %v: %v", c.Pod(index), signal, err)
 	}
 }
 
-// Exited is closed when the server has ended.
+// Exited returns a channel that is closed when the server has exited.
 func (c *Cluster) Exited(index int) <-chan struct{} { return c.running[index].Exited }
 
-// Log is what the server with the index has written.
+// Log returns the output of the server with the index.
 func (c *Cluster) Log(index int) string { return c.logs[index].String() }
 
-func (c *Cluster) tail(index int) string {
+func (c *Cluster) logTail(index int) string {
 	log := c.Log(index)
 	return log[max(0, len(log)-3000):]
 }
 
-// Pods tells a collector that Kubernetes runs these pods.
+// Pods returns a snapshot in which the pods with the indices are running.
 func (c *Cluster) Pods(indices ...int) *facts.Snapshot {
 	pods := map[string]*facts.Pod{}
 	for _, i := range indices {
@@ -132,14 +135,14 @@ func (c *Cluster) Pods(indices ...int) *facts.Snapshot {
 	return facts.NewStore(nil).Apply(facts.Changes{Pods: pods})
 }
 
-// Collect asks once. Servers that hang must not delay it beyond the time-out of one.
+// Collect runs one collection. Servers that hang must not delay it beyond one time-out.
 func (c *Cluster) Collect(pods *facts.Snapshot) *facts.Facts {
 	c.T.Helper()
 	return Prompt(c.T, func(now time.Time) (*facts.Facts, error) { return c.Collector.Collect(context.Background(), pods, now) })
 }
 
-// Until collects until the facts are as wanted, and gives them. Servers that start together share the CPU, so each of
-// them has one wait.Limit.
+// Until collects until wanted accepts the facts, and returns them. Servers that start together share the CPU, so it waits for one
+// wait.Limit for each of them.
 func (c *Cluster) Until(what string, pods *facts.Snapshot, wanted func(*facts.Facts) bool) *facts.Facts {
 	c.T.Helper()
 	var last *facts.Facts
@@ -147,7 +150,8 @@ func (c *Cluster) Until(what string, pods *facts.Snapshot, wanted func(*facts.Fa
 	for range max(1, c.starting) {
 		c.T.Log("waiting for", what)
 		err = wait.Until(c.T.Context(), what, func(context.Context) error {
-			if last = c.Collect(pods); !wanted(last) {
+			last = c.Collect(pods)
+			if !wanted(last) {
 				return errors.New("the facts are others")
 			}
 			return nil
@@ -158,13 +162,13 @@ func (c *Cluster) Until(what string, pods *facts.Snapshot, wanted func(*facts.Fa
 		}
 	}
 	for i := range c.logs {
-		c.T.Logf("%s: %s", c.Pod(i), c.tail(i))
+		c.T.Logf("%s: %s", c.Pod(i), c.logTail(i))
 	}
 	require.FailNow(c.T, err.Error(), Text(last))
 	return nil
 }
 
-// Text shows facts with the values behind their pointers.
+// Text formats facts as JSON, which shows the values behind their pointers.
 func Text(f *facts.Facts) string {
 	text, err := json.Marshal(f)
 	if err != nil {
@@ -173,7 +177,7 @@ func Text(f *facts.Facts) string {
 	return string(text)
 }
 
-// Healthy is how many members are known to be well.
+// Healthy counts the members that are known to be healthy.
 func Healthy(f *facts.Facts) int {
 	n := 0
 	for _, m := range f.Members {

@@ -9,17 +9,17 @@ import (
 	"strings"
 )
 
-// shape is what counts of one pod's answer: a line such as `.members[].state: "ONLINE"` for each value.
+// shape is the part of one pod's answer that is compared. It has a line such as `.members[].state: "ONLINE"` for each value.
 type shape map[string]bool
 
-// without lists the lines that the other shape lacks.
-func (s shape) without(other shape) []string {
+// linesNotIn lists the lines that the other shape lacks.
+func (s shape) linesNotIn(other shape) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(line string) bool { return other[line] })
 }
 
-// differences returns nil if each pod's answer is the same as that of one recorded pod.
-func (r Recordings) differences(recorded, now map[string]any) error {
-	want, have := r.shapes(recorded), r.shapes(now)
+// diffAnswers returns nil if each pod's answer has the shape of one recorded pod's, and otherwise an error that lists the differences.
+func (r Recordings) diffAnswers(recorded, now map[string]any) error {
+	want, have := r.shapesByPod(recorded), r.shapesByPod(now)
 	for _, pod := range slices.Sorted(maps.Keys(have)) {
 		for _, other := range append([]string{pod}, slices.Sorted(maps.Keys(want))...) {
 			if s, left := want[other]; left && maps.Equal(have[pod], s) {
@@ -35,48 +35,50 @@ func (r Recordings) differences(recorded, now map[string]any) error {
 	}
 	var found []error
 	for i, pod := range pods {
-		for _, line := range want[others[i]].without(have[pod]) {
+		for _, line := range want[others[i]].linesNotIn(have[pod]) {
 			found = append(found, fmt.Errorf("%s no longer answers %s", pod, line))
 		}
-		for _, line := range have[pod].without(want[others[i]]) {
+		for _, line := range have[pod].linesNotIn(want[others[i]]) {
 			found = append(found, fmt.Errorf("%s now answers %s", pod, line))
 		}
 	}
 	return errors.Join(found...)
 }
 
-func (r Recordings) shapes(answers map[string]any) map[string]shape {
+func (r Recordings) shapesByPod(answers map[string]any) map[string]shape {
 	shapes := map[string]shape{}
 	for pod, answer := range answers {
 		shapes[pod] = shape{}
-		r.describe(shapes[pod], "", "", answer)
+		r.addToShape(shapes[pod], "", "", answer)
 	}
 	return shapes
 }
 
-// describe adds a decoded JSON value, which is at the path and in the field.
-func (r Recordings) describe(s shape, path, field string, value any) {
+// addToShape adds the lines for a decoded JSON value to s. The value is at path, and field is the key of its nearest enclosing field.
+func (r Recordings) addToShape(s shape, path, field string, value any) {
 	is := fmt.Sprint(value)
 	switch v := value.(type) {
 	case map[string]any:
 		is = "an object"
 		for key, inner := range v {
 			if !slices.Contains(r.Ignored, key) {
-				r.describe(s, path+"."+r.words(key), key, inner)
+				r.addToShape(s, path+"."+r.maskNumbers(key), key, inner)
 			}
 		}
 	case []any:
 		is = "a list"
 		for _, inner := range v {
-			r.describe(s, path+"[]", field, inner)
+			r.addToShape(s, path+"[]", field, inner)
 		}
 	case string:
 		if !slices.Contains(r.Exact, field) {
-			v = r.words(v)
+			v = r.maskNumbers(v)
 		}
 		is = fmt.Sprintf("%q", v)
 	case float64:
-		if !slices.Contains(r.Exact, field) && (v != 0 || !slices.Contains(r.NonZero, field)) {
+		isExact := slices.Contains(r.Exact, field)
+		isRelevantZero := v == 0 && slices.Contains(r.NonZero, field)
+		if !isExact && !isRelevantZero {
 			is = "a number"
 		}
 	}
@@ -92,8 +94,8 @@ var (
 	numbers = regexp.MustCompile(`-?#([-+.,:/@ ]*#)*`)
 )
 
-// words replaces the numbers and ids in a text with #.
-func (r Recordings) words(text string) string {
+// maskNumbers replaces the numbers and ids in a text with #.
+func (r Recordings) maskNumbers(text string) string {
 	if r.Random != nil {
 		text = r.Random.ReplaceAllString(text, "#")
 	}

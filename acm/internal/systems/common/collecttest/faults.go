@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// Faults strikes some calls of one agent, as package faulty describes. The agent dies in place of the ACM.
+// Faults injects faults into some calls of one agent, as package faulty describes. The agent dies in place of the ACM.
 type Faults struct {
 	t       *testing.T
 	calls   []*faulty.Call
@@ -25,10 +25,11 @@ type Faults struct {
 // proxyPorts gives each Faults a port of its own, below those that the kernel picks.
 var proxyPorts atomic.Int32
 
-// NewFaults puts a proxy before each server.
+// NewFaults starts a proxy in front of each server.
 func NewFaults(t *testing.T, servers []string, calls ...*faulty.Call) *Faults {
 	t.Helper()
-	f, port := &Faults{t, calls, map[string]string{}}, fmt.Sprint(13000+proxyPorts.Add(1))
+	f := &Faults{t, calls, map[string]string{}}
+	port := fmt.Sprint(13000 + proxyPorts.Add(1))
 	for _, server := range servers {
 		host, _, err := net.SplitHostPort(server)
 		require.NoError(t, err)
@@ -38,7 +39,7 @@ func NewFaults(t *testing.T, servers []string, calls ...*faulty.Call) *Faults {
 	return f
 }
 
-// Proxy is the address of the server's proxy. Any other address stays.
+// Proxy returns the address of the server's proxy. An address without a proxy is returned unchanged.
 func (f *Faults) Proxy(server string) string {
 	if proxy, has := f.proxies[server]; has {
 		return proxy
@@ -46,9 +47,10 @@ func (f *Faults) Proxy(server string) string {
 	return server
 }
 
-// Secrets has no login, and leads an agent's connections through the proxies.
+// Secrets returns credentials that have no login, and that route an agent's connections through the proxies.
 func (f *Faults) Secrets() credentials.Folder {
-	return credentials.Folder{Given: &credentials.Given{Route: func(_ context.Context, address string) (string, error) { return f.Proxy(address), nil }}}
+	route := func(_ context.Context, address string) (string, error) { return f.Proxy(address), nil }
+	return credentials.Folder{Given: &credentials.Given{Route: route}}
 }
 
 // Beside runs an agent. After each call's third try it stops the agent, and starts one that remembers nothing.
@@ -74,7 +76,8 @@ func (f *Faults) Beside(run func(context.Context) error) (stop func()) {
 				}
 			}()
 			err := run(alive)
-			if kill(); err != nil {
+			kill()
+			if err != nil {
 				return err
 			}
 		}

@@ -10,13 +10,14 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// Prompt gives what a collection finds. However many pods hang, it must take less than two of their time-outs. A busy
-// machine may stop any process for that long, so a collection that takes longer is made again.
+// Prompt returns the facts of a collection. However many pods hang, the collection must take less than two time-outs. A busy
+// machine may stop any process for that long, so a collection that takes longer is repeated.
 func Prompt(t testing.TB, collect func(now time.Time) (*facts.Facts, error)) (found *facts.Facts) {
 	t.Helper()
 	wait.NoError(t, "a collection that takes one time-out at most", func() (err error) {
 		began := time.Now()
-		if found, err = collect(began); err != nil {
+		found, err = collect(began)
+		if err != nil {
 			return wait.Final(err)
 		}
 		if took := time.Since(began); took >= 2*ask.Timeout {

@@ -23,16 +23,18 @@ func Recorded(t *testing.T, bundle string, pods map[string]map[string]*facts.Pod
 	compareFacts(t, casesFile(bundle, "recorded"), casesOf(t, bundle, pods, found, now))
 }
 
+// compareFacts fails the test unless the file has the same JSON as text. With -record it writes the file first.
 func compareFacts(t testing.TB, file string, text []byte) {
 	t.Helper()
 	if *record {
-		write(t, file, text)
+		writeFile(t, file, text)
 	}
 	have, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.JSONEq(t, string(text), string(have), "what the collector finds has changed; run this test with -record and look at the difference")
 }
 
+// casesOf returns the JSON that a bundle's tests read: the time and a snapshot of the facts, by case.
 func casesOf(t *testing.T, bundle string, pods map[string]map[string]*facts.Pod, found map[string]*facts.Facts, now float64) []byte {
 	cases := map[string]any{}
 	for name, f := range found {
@@ -52,7 +54,7 @@ func casesFile(bundle, folder string) string {
 	return filepath.Join("../../../../bundles", bundle, "apps", strings.ReplaceAll(bundle, "-", "_")+"_test", folder, "data.json")
 }
 
-func write(t testing.TB, file string, text []byte) {
+func writeFile(t testing.TB, file string, text []byte) {
 	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 	require.NoError(t, os.WriteFile(file, append(text, '\n'), 0o644))
 }
@@ -66,8 +68,8 @@ func PodsOf[A any](answers map[string]A) *facts.Table[facts.Pod] {
 	return facts.NewStore(nil).Apply(facts.Changes{Pods: pods}).Pods()
 }
 
-// Observed is Recorded for the facts of real servers' answers, where the folder recorded has those of a fake. They are
-// in bundles/<bundle>/apps/<policy>_test/real/data.json. A pod is ready while its member is healthy.
+// Observed is like Recorded, for a bundle whose folder recorded has the facts of a fake. It compares the facts of real servers'
+// answers with bundles/<bundle>/apps/<policy>_test/real/data.json. A pod is ready while its member is healthy.
 func Observed(t *testing.T, bundle string, found map[string]*facts.Facts) {
 	t.Helper()
 	pods := map[string]map[string]*facts.Pod{}

@@ -15,11 +15,11 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// settled is how long the answers must stay the same before they are recorded.
-const settled = 2 * time.Second
+// settleTime is how long the answers must stay the same before they are recorded.
+const settleTime = 2 * time.Second
 
 // Recordings are what the real servers of one system have answered: one file testdata/<Folder>/<case>.json for each
-// case, with one entry for each pod. Quick tests run the collector on them, and systems tests hold the servers to them.
+// case, with one entry for each pod. Unit tests run the collector on them, and systems tests compare real servers with them.
 //
 // Two answers are the same if they have the same fields, with the same types, booleans and words. Numbers, ids, the
 // order and length of lists, and which pod gives which answer differ from run to run, and do not count.
@@ -29,46 +29,46 @@ type Recordings struct {
 	Exact []string
 	// NonZero names the fields in which 0 differs from other numbers: a decoder leaves 0 for a field that is missing.
 	NonZero []string
-	// Ignored names the fields that timing decides.
+	// Ignored names the fields whose values depend on timing.
 	Ignored []string
 	// Random matches the parts of texts and keys that look like words, but differ from run to run.
 	Random *regexp.Regexp
 }
 
-func (r Recordings) file(name string) string {
+func (r Recordings) casePath(name string) string {
 	return filepath.Join("testdata", r.Folder, name+".json")
 }
 
 // Read decodes the answers of a case.
 func (r Recordings) Read(t testing.TB, name string, into any) {
 	t.Helper()
-	text, err := os.ReadFile(r.file(name))
+	text, err := os.ReadFile(r.casePath(name))
 	require.NoError(t, err, "the systems test writes it with -record")
 	require.NoError(t, json.Unmarshal(text, into))
 }
 
-// Check fails the test unless the servers come to answer as recorded for the case. Servers learn of a change one after
-// the other, so it asks again. With -record it writes the answers instead, once they have settled.
-// The answers are a map by pod.
+// Check fails the test unless the servers eventually answer as recorded for the case. It retries, because servers learn of a change
+// one after the other. With -record it writes the answers instead, once they have settled. The function answers returns a map by pod.
 func (r Recordings) Check(t testing.TB, name string, answers func() any) {
 	t.Helper()
 	if *record {
-		r.record(t, name, answers)
+		r.recordSettled(t, name, answers)
 		return
 	}
-	if err := r.compare(t.Context(), t, name, answers); err != nil {
+	if err := r.awaitRecorded(t.Context(), t, name, answers); err != nil {
 		t.Errorf("%v\nIf the server has changed, run this test with -record, and then the quick tests.", err)
 	}
 }
 
-func (r Recordings) compare(ctx context.Context, t testing.TB, name string, answers func() any) error {
+// awaitRecorded polls until the answers match the recorded case. It logs each new difference.
+func (r Recordings) awaitRecorded(ctx context.Context, t testing.TB, name string, answers func() any) error {
 	t.Helper()
 	var recorded map[string]any
 	r.Read(t, name, &recorded)
-	t.Logf("comparing the answers with %s", r.file(name))
+	t.Logf("comparing the answers with %s", r.casePath(name))
 	logged := ""
-	return wait.Until(ctx, "the answers of "+r.file(name), func(context.Context) error {
-		err := r.differences(recorded, decoded(t, answers()))
+	return wait.Until(ctx, "the answers of "+r.casePath(name), func(context.Context) error {
+		err := r.diffAnswers(recorded, asDecodedJSON(t, answers()))
 		if err != nil && err.Error() != logged {
 			logged = err.Error()
 			t.Log("not yet:", logged)
@@ -77,29 +77,31 @@ func (r Recordings) compare(ctx context.Context, t testing.TB, name string, answ
 	})
 }
 
-func (r Recordings) record(t testing.TB, name string, answers func() any) {
+// recordSettled writes the answers to the case's file once they have been the same for settleTime.
+func (r Recordings) recordSettled(t testing.TB, name string, answers func() any) {
 	t.Helper()
-	t.Logf("recording %s", r.file(name))
-	last, since := answers(), time.Now()
+	t.Logf("recording %s", r.casePath(name))
+	last := answers()
+	since := time.Now()
 	wait.NoError(t, "answers that stay the same", func() error {
-		before := decoded(t, last)
+		before := asDecodedJSON(t, last)
 		last = answers()
-		if err := r.differences(before, decoded(t, last)); err != nil {
+		if err := r.diffAnswers(before, asDecodedJSON(t, last)); err != nil {
 			since = time.Now()
 			return err
 		}
-		if time.Since(since) < settled {
+		if time.Since(since) < settleTime {
 			return errors.New("they have changed a moment ago")
 		}
 		return nil
 	})
 	text, err := json.MarshalIndent(last, "", "  ")
 	require.NoError(t, err)
-	write(t, r.file(name), text)
+	writeFile(t, r.casePath(name), text)
 }
 
-// decoded gives the answers as they would be read from a file.
-func decoded(t testing.TB, answers any) (byPod map[string]any) {
+// asDecodedJSON returns the answers as they would be read from a file.
+func asDecodedJSON(t testing.TB, answers any) (byPod map[string]any) {
 	text, err := json.Marshal(answers)
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &byPod))

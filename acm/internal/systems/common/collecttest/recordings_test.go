@@ -53,7 +53,7 @@ func TestDifferences(t *testing.T) {
 		"a pod less":        {[]string{",\n\t\"db-2\": null", ""}, "answers of 2 pods, and 3 are recorded"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := rules.differences(changed(t), changed(t, c.change...))
+			err := rules.diffAnswers(changed(t), changed(t, c.change...))
 			if c.want == "" {
 				require.NoError(t, err)
 			} else {
@@ -76,7 +76,7 @@ func (*failing) FailNow()                            {}
 
 func TestRecordings(t *testing.T) {
 	t.Chdir(t.TempDir())
-	write(t, rules.file("steady"), []byte(steady))
+	writeFile(t, rules.casePath("steady"), []byte(steady))
 	// check gives the answers in turn, and ends the wait after the last one.
 	check := func(t *testing.T, answers ...map[string]any) string {
 		ctx, cancel := context.WithCancel(t.Context())

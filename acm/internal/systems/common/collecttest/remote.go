@@ -11,12 +11,13 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Remote is a need as the ACM gets it for an application that owns these pods. The parameters are JSON.
+// Remote returns a need as the ACM gets it for an application that owns these pods. The parameters are JSON.
 func Remote(pods *facts.Snapshot, action, subject, parameters string) agent.Remote {
 	owned := maps.Collect(pods.Pods().All())
 	for name, p := range owned {
 		copied := *p
-		copied.Owned, owned[name] = true, &copied
+		copied.Owned = true
+		owned[name] = &copied
 	}
 	return agent.Remote{
 		Application: Application, Pods: facts.NewStore(nil).Apply(facts.Changes{Pods: owned}).Pods(), Clock: clock.RealClock{},

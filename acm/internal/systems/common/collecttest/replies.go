@@ -28,20 +28,21 @@ type Recorder[T any] struct {
 	last       map[string]ask.Answer[T]
 }
 
-// Recorder makes a collector for the real servers.
+// Recorder returns a new collector for the real servers.
 func (r Replay[T]) Recorder(t *testing.T) *Recorder[T] {
 	each := r.Kind(Application, nil).(*ask.Each[T])
 	t.Cleanup(each.Close)
 	return &Recorder[T]{Each: each, recordings: r.Recordings}
 }
 
-// Collect is the collector's own.
+// Collect queries all pods, remembers their answers, and returns the facts.
 func (r *Recorder[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	r.pods, r.last = s, ask.Pods(ctx, s, r.Question)
+	r.pods = s
+	r.last = ask.Pods(ctx, s, r.Question)
 	return r.Facts(s, r.last, now), nil
 }
 
-// Keep holds the pods of the last collection to the case: see Recordings.Check. It returns that collection's answers.
+// Keep compares the pods of the last collection with the recorded case: see Recordings.Check. It returns that collection's answers.
 func (r *Recorder[T]) Keep(t *testing.T, name string) map[string]ask.Answer[T] {
 	t.Helper()
 	first := true // some states last only seconds
@@ -63,17 +64,17 @@ type Replay[T any] struct {
 	Network string
 }
 
-// Check holds the pods to the case: see Recordings.Check.
+// Check compares the pods' answers with the recorded case: see Recordings.Check.
 func (r Replay[T]) Check(t *testing.T, name string, pods *facts.Snapshot) {
 	t.Helper()
-	question := r.Recorder(t).Question
-	r.Recordings.Check(t, name, func() any { return ask.Pods(t.Context(), pods, question) })
+	query := r.Recorder(t).Question
+	r.Recordings.Check(t, name, func() any { return ask.Pods(t.Context(), pods, query) })
 }
 
 // ReplayedAt is when replayed facts are collected, in Unix seconds.
 const ReplayedAt = 1_764_547_200
 
-// Facts are those of one case. Change may edit the answers first; it may be nil.
+// Facts returns the facts of one recorded case. The function change may edit the answers first, and may be nil.
 func (r Replay[T]) Facts(t *testing.T, name string, change func(map[string]ask.Answer[T])) *facts.Facts {
 	t.Helper()
 	var answers map[string]ask.Answer[T]
@@ -88,6 +89,7 @@ func (r Replay[T]) Facts(t *testing.T, name string, change func(map[string]ask.A
 	return r.Recorder(t).Facts(facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), answers, time.Unix(ReplayedAt, 0))
 }
 
+// podOf returns a ready pod with the index that its name ends in.
 func podOf(t *testing.T, name, network string) *facts.Pod {
 	index, err := strconv.Atoi(name[strings.LastIndex(name, "-")+1:])
 	require.NoError(t, err)
@@ -101,9 +103,10 @@ func podOf(t *testing.T, name, network string) *facts.Pod {
 // the sample's readiness probe.
 func (r Replay[T]) ForBundle(t *testing.T, bundle string, ready func(*facts.Member) bool) {
 	t.Helper()
-	files, err := filepath.Glob(r.file("*"))
+	files, err := filepath.Glob(r.casePath("*"))
 	require.NoError(t, err)
-	found, pods := map[string]*facts.Facts{}, map[string]map[string]*facts.Pod{}
+	found := map[string]*facts.Facts{}
+	pods := map[string]map[string]*facts.Pod{}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".json")
 		found[name] = r.Facts(t, name, nil)
@@ -112,26 +115,28 @@ func (r Replay[T]) ForBundle(t *testing.T, bundle string, ready func(*facts.Memb
 	Recorded(t, bundle, pods, found, ReplayedAt)
 }
 
-// podsFor has a pod for each member. One that is not ready has been so for half a minute.
+// podsFor returns a pod for each member. A pod that is not ready has been so for half a minute.
 func podsFor(t *testing.T, f *facts.Facts, network string, ready func(*facts.Member) bool) map[string]*facts.Pod {
 	pods := map[string]*facts.Pod{}
 	for pod, m := range f.Members {
 		p := podOf(t, pod, network)
 		if !ready(m) {
-			p.Ready, p.Available, p.Since = false, false, ReplayedAt-30
+			p.Ready = false
+			p.Available = false
+			p.Since = ReplayedAt - 30
 		}
 		pods[pod] = p
 	}
 	return pods
 }
 
-// Is says whether a fact is known to be true.
+// Is reports whether a fact is known to be true.
 func Is(fact *bool) bool { return fact != nil && *fact }
 
-// IsNot says whether a fact is known to be false.
+// IsNot reports whether a fact is known to be false.
 func IsNot(fact *bool) bool { return fact != nil && !*fact }
 
-// CaughtUp is how many members are known to be caught up.
+// CaughtUp counts the members that are known to be caught up.
 func CaughtUp(f *facts.Facts) int {
 	n := 0
 	for _, m := range f.Members {
@@ -142,7 +147,7 @@ func CaughtUp(f *facts.Facts) int {
 	return n
 }
 
-// Voters is how many members are known to vote.
+// Voters counts the members that are known to vote.
 func Voters(f *facts.Facts) int {
 	n := 0
 	for _, m := range f.Members {
@@ -162,7 +167,7 @@ func Roles(f *facts.Facts) map[facts.Role]int {
 	return roles
 }
 
-// Leader is the pod that leads; empty when none does, or that is unknown.
+// Leader returns the pod that leads, or "" if none does or the leader is unknown.
 func Leader(f *facts.Facts) string {
 	if f.Election == nil {
 		return ""
@@ -170,5 +175,5 @@ func Leader(f *facts.Facts) string {
 	return f.Election.Leader
 }
 
-// Raw is a key of the raw facts.
+// Raw returns the value of a key in the raw facts.
 func Raw(f *facts.Facts, key string) any { return f.Raw.(map[string]any)[key] }

@@ -17,7 +17,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/agent"
 )
 
-// Sidecar is the options of an agent beside the server with the index. Its pod has no annotations yet.
+// Sidecar returns the options of an agent beside the server with the index. Its pod has no needs yet.
 func (c *Cluster) Sidecar(index, port int) agent.Sidecar {
 	o := agent.Sidecar{Pod: c.Pod(index), Server: fmt.Sprintf("%s:%d", c.Address(index), port), Loop: agent.Loop{
 		PodInfo: filepath.Join(c.T.TempDir(), "annotations"), Interval: 200 * time.Millisecond, Clock: clock.RealClock{},
@@ -27,14 +27,14 @@ func (c *Cluster) Sidecar(index, port int) agent.Sidecar {
 	return o
 }
 
-// Annotate makes this the pod's only annotation, in one step as the kubelet does.
+// Annotate replaces the pod's annotations with this one, atomically as the kubelet does.
 func Annotate(t *testing.T, o agent.Sidecar, key, value string) {
 	t.Helper()
 	require.NoError(t, os.WriteFile(o.PodInfo+".new", fmt.Appendf(nil, "%s%s=%q\n", agent.Prefix, key, value), 0o600))
 	require.NoError(t, os.Rename(o.PodInfo+".new", o.PodInfo))
 }
 
-// Tell shows the pod one need about itself.
+// Tell annotates the pod with one need whose subject is the pod itself.
 func Tell(t *testing.T, o agent.Sidecar, action string) {
 	t.Helper()
 	Annotate(t, o, "needs", fmt.Sprintf(`[{"action": %q, "subject": %q}]`, action, o.Pod))
@@ -53,7 +53,7 @@ func Beside(t *testing.T, run func(context.Context) error) (stop func()) {
 	return stop
 }
 
-// Login writes a user and a password as the Secret of Application. It returns the ACM's --secrets, and an agent's.
+// Login writes a user and a password as the Secret of Application. It returns the ACM's --secrets directory, and an agent's folder.
 func Login(t *testing.T, user, password string) (string, credentials.Folder) {
 	t.Helper()
 	dir := t.TempDir()

@@ -27,9 +27,9 @@ import (
 // Web records and replays the HTTP responses that a collector gets. It stands between the collector and each pod.
 type Web struct {
 	Recordings
-	// Ports are those of the real servers, by the annotation that gives the collector another one.
+	// Ports maps each annotation that overrides a collector's port to the port of the real servers.
 	Ports map[string]int
-	// Lines matches those that are recorded of a body that is not JSON. If it is nil, all are.
+	// Lines selects the lines to record of a body that is not JSON. If it is nil, all lines are recorded.
 	Lines *regexp.Regexp
 }
 
@@ -43,7 +43,7 @@ type response struct {
 	Lines []string        `json:"lines,omitempty"`
 }
 
-// Check holds the real servers to the case: see Recordings.Check. A new collector asks them.
+// Check runs a new collector on the real servers, and compares their responses with the recorded case: see Recordings.Check.
 func (w Web) Check(t *testing.T, name string, kind collectorapi.Kind, pods *facts.Snapshot) {
 	t.Helper()
 	w.Exact = append([]string{"code"}, w.Exact...)
@@ -60,8 +60,8 @@ func (w Web) Check(t *testing.T, name string, kind collectorapi.Kind, pods *fact
 		}
 		c := kind(Application, nil)
 		defer c.Close()
-		w.collect(t, c, pods, all, func(pod string, port int, r *http.Request) response {
-			got := forward(r, net.JoinHostPort(pods.Pods().Get(pod).IP, strconv.Itoa(port)))
+		w.collectFromFakes(t, c, pods, all, func(pod string, port int, r *http.Request) response {
+			got := forwardRequest(r, net.JoinHostPort(pods.Pods().Get(pod).IP, strconv.Itoa(port)))
 			got.Lines = slices.DeleteFunc(got.Lines, func(line string) bool { return w.Lines != nil && !w.Lines.MatchString(line) })
 			mu.Lock()
 			defer mu.Unlock()
@@ -72,23 +72,24 @@ func (w Web) Check(t *testing.T, name string, kind collectorapi.Kind, pods *fact
 	})
 }
 
-// Facts are what the collector makes of the case.
+// Facts returns the facts that the collector derives from the recorded case.
 func (w Web) Facts(t *testing.T, name string, c collectorapi.Collector, pods *facts.Snapshot) *facts.Facts {
 	t.Helper()
 	var all map[string]responses
 	w.Read(t, name, &all)
-	return w.collect(t, c, pods, all, func(pod string, _ int, r *http.Request) response {
+	return w.collectFromFakes(t, c, pods, all, func(pod string, _ int, r *http.Request) response {
 		got, recorded := all[pod][r.RequestURI]
 		if !recorded {
-			t.Errorf("%s has no answer of %s to %s: run the systems test with -record", w.file(name), pod, r.RequestURI)
+			t.Errorf("%s has no answer of %s to %s: run the systems test with -record", w.casePath(name), pod, r.RequestURI)
 			got.Code = http.StatusNotImplemented
 		}
 		return got
 	})
 }
 
-// collect lets respond answer for the pods whose responses are not nil. The others refuse.
-func (w Web) collect(t *testing.T, c collectorapi.Collector, s *facts.Snapshot, all map[string]responses, respond func(pod string, port int, r *http.Request) response) *facts.Facts {
+// collectFromFakes runs the collector against an HTTP server for each pod and port, which answers with respond. A pod whose entry in
+// all is nil refuses connections.
+func (w Web) collectFromFakes(t *testing.T, c collectorapi.Collector, s *facts.Snapshot, all map[string]responses, respond func(pod string, port int, r *http.Request) response) *facts.Facts {
 	t.Helper()
 	pods := map[string]*facts.Pod{}
 	for pod, p := range s.Pods().All() {
@@ -115,10 +116,12 @@ func (w Web) collect(t *testing.T, c collectorapi.Collector, s *facts.Snapshot, 
 	return found
 }
 
-// forward passes a request on to the real server.
-func forward(r *http.Request, address string) response {
+// forwardRequest passes a request on to the real server.
+func forwardRequest(r *http.Request, address string) response {
 	r = r.Clone(r.Context())
-	r.RequestURI, r.URL.Scheme, r.URL.Host = "", "http", address
+	r.RequestURI = ""
+	r.URL.Scheme = "http"
+	r.URL.Host = address
 	r.Header.Del("Accept-Encoding")
 	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"assent.dev/assent/test/wait"
 )
 
-// Write begins to write to the servers. The function waits for further writes, and fails the test if one that was acknowledged is lost.
+// Write starts a client that keeps writing to the servers. The returned check waits for further writes, and fails the test if an
+// acknowledged write is lost.
 func Write(t *testing.T, open func([]string) (load.Store, error), servers []string) (check func()) {
 	t.Helper()
 	store, err := open(servers)

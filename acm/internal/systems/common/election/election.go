@@ -1,10 +1,10 @@
-// Package election follows who leads an application from one collection to the next: no system tells since when
-// somebody leads.
+// Package election tracks an application's leader from one collection to the next, because no system reports since when
+// its leader has led.
 package election
 
 import "assent.dev/assent/acm/internal/model/facts"
 
-// Tracker remembers what was seen last. The zero value has seen nothing.
+// Tracker remembers the last leader. The zero value has seen none.
 type Tracker struct {
 	seen   bool
 	leader string
@@ -12,12 +12,15 @@ type Tracker struct {
 	since  float64
 }
 
-// Observe returns the election as a fact. Since is when this leader, or the lack of a leader, was first seen. A leader
-// in a new term counts as a new leader; systems without terms pass 0. InProgress says whether a leader can be elected,
-// and counts only while there is none. Now is in Unix seconds.
+// Observe returns the election as a fact. Its Since is when this leader, or the lack of a leader, was first seen. A leader
+// in a new term counts as a new leader; systems without terms pass 0. inProgress is whether a leader can be elected,
+// and counts only while there is none. now is in Unix seconds.
 func (t *Tracker) Observe(leader string, term int64, inProgress bool, now float64) *facts.Election {
-	if !t.seen || leader != t.leader || leader != "" && term != t.term {
-		t.seen, t.leader, t.since = true, leader, now
+	isNewTerm := leader != "" && term != t.term
+	if !t.seen || leader != t.leader || isNewTerm {
+		t.seen = true
+		t.leader = leader
+		t.since = now
 	}
 	t.term = term
 	return &facts.Election{Leader: leader, InProgress: leader == "" && inProgress, Since: t.since}
@@ -38,7 +41,7 @@ func (t *Tracker) Lose() *facts.Election {
 	return nil
 }
 
-// Wins says whether more members name this one as their leader than any other.
+// Wins reports whether more members name id as their leader than any other. named has the count for each ID.
 func Wins(id string, named map[string]int) bool {
 	for other, n := range named {
 		if other != id && n >= named[id] {

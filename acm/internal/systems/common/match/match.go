@@ -23,11 +23,12 @@ func Pod(pods *facts.Table[facts.Pod], address string) string {
 			return name
 		}
 	}
-	ip, err := netip.ParseAddr(host(address))
+	ip, err := netip.ParseAddr(hostOf(address))
 	if err != nil {
 		return ""
 	}
-	found, canonical := "", ip.Unmap().String()
+	found := ""
+	canonical := ip.Unmap().String()
 	for name, p := range pods.All() {
 		if p.IP == canonical {
 			if found != "" {
@@ -42,7 +43,7 @@ func Pod(pods *facts.Table[facts.Pod], address string) string {
 // Label returns the first label of the address's host name, or "" for an IP address. A headless Service puts the pod's
 // name there.
 func Label(address string) string {
-	name := host(address)
+	name := hostOf(address)
 	if _, err := netip.ParseAddr(name); err == nil {
 		return ""
 	}
@@ -50,9 +51,10 @@ func Label(address string) string {
 	return label
 }
 
-func host(address string) string {
-	if _, rest, isURL := strings.Cut(address, "://"); isURL {
-		address, _, _ = strings.Cut(rest, "/")
+// hostOf strips the scheme, path, user and port from an address.
+func hostOf(address string) string {
+	if _, afterScheme, isURL := strings.Cut(address, "://"); isURL {
+		address, _, _ = strings.Cut(afterScheme, "/")
 	}
 	address = address[strings.LastIndexByte(address, '@')+1:]
 	if v6, bracketed := strings.CutPrefix(address, "["); bracketed {
@@ -70,11 +72,16 @@ func host(address string) string {
 // the replacement.
 func ByAnswer[A any, ID comparable](known map[string]ID, answers map[string]A, id func(A) ID) map[ID]string {
 	var none ID
-	maps.DeleteFunc(known, func(pod string, _ ID) bool { _, exists := answers[pod]; return !exists })
-	podOf, answering := map[ID]string{}, map[ID]string{}
+	maps.DeleteFunc(known, func(pod string, _ ID) bool {
+		_, exists := answers[pod]
+		return !exists
+	})
+	podOf := map[ID]string{}
+	answering := map[ID]string{}
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {
-		if now := id(answers[pod]); now != none {
-			known[pod], answering[now] = now, pod
+		if current := id(answers[pod]); current != none {
+			known[pod] = current
+			answering[current] = pod
 		} else if known[pod] != none {
 			podOf[known[pod]] = pod
 		}
@@ -114,13 +121,16 @@ func ByAddress[M any, ID comparable](podOf map[ID]string, pods *facts.Table[fact
 // Replacement returns the name of the newest replacement if the address is the host name of a pod that is gone. With
 // identity: Index a replacement keeps the host name. Any other address is returned as it is.
 func Replacement(pods *facts.Table[facts.Pod], address string) string {
-	label, newest := Label(address), -1
+	label := Label(address)
 	if p := pods.Get(label); p != nil && !p.Missing() {
 		return address
 	}
+	newest := -1
 	for name, p := range pods.All() {
-		if fmt.Sprintf("%s-%d", p.Set, p.Index) == label && !p.Missing() && p.Incarnation > newest {
-			address, newest = name, p.Incarnation
+		hasSameHostName := fmt.Sprintf("%s-%d", p.Set, p.Index) == label
+		if hasSameHostName && !p.Missing() && p.Incarnation > newest {
+			address = name
+			newest = p.Incarnation
 		}
 	}
 	return address

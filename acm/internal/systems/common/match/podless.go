@@ -3,26 +3,27 @@ package match
 import "maps"
 
 // MissedSeconds is how long a member without a pod counts as down once its cluster has forgotten it. Clusters forget within
-// seconds, and nothing tells a member that will return from one that was removed.
+// seconds, and a member that will return cannot be distinguished from one that was removed.
 const MissedSeconds = 600
 
 // Podless remembers the members that no pod of the application runs. The zero value has seen none.
 type Podless struct {
-	// Ours are the keys of members that have a pod, or had one and are still listed. Nobody misses them after a scale-in.
+	// Ours has the keys of members that have a pod, or had one and are still listed. They do not count as down after a scale-in.
 	Ours map[string]bool
-	// Seen are the others, by the name of their row in the facts.
+	// Seen has the other members, by the name of their row in the facts.
 	Seen map[string]Sighting
 }
 
-// Sighting says when the cluster last listed a member.
+// Sighting records when the cluster last listed a member.
 type Sighting struct {
 	Key string
 	At  float64
 }
 
-// Begin starts a collection. It forgets the members that have a pod now, and those that were missed for long enough.
+// Begin starts a collection. It forgets the members that have a pod now, and those that were last listed MissedSeconds ago or more.
 func (p *Podless) Begin(ours map[string]bool, now float64) {
-	if p.Ours = ours; p.Seen == nil {
+	p.Ours = ours
+	if p.Seen == nil {
 		p.Seen = map[string]Sighting{}
 	}
 	maps.DeleteFunc(p.Seen, func(_ string, s Sighting) bool { return ours[s.Key] || now-s.At >= MissedSeconds })

@@ -12,132 +12,155 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/election"
 )
 
-// Collector asks each pod the question. Describe says what an answer means.
-func Collector[T any](question func(context.Context, *facts.Pod) (*T, error), describe func(*T) *Server) *ask.Each[T] {
-	past := &past{}
+// Collector returns a collector that calls query for each pod, and converts each answer to a Server with describe.
+func Collector[T any](query func(context.Context, *facts.Pod) (*T, error), describe func(*T) *Server) *ask.Each[T] {
+	past := &history{}
 	return &ask.Each[T]{
-		Question: question,
+		Question: query,
 		Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[T], now time.Time) *facts.Facts {
-			l := &look{pods: s.Pods(), servers: map[string]*Server{}, silent: map[string]ask.Answer[Server]{}}
+			l := &topology{pods: s.Pods(), servers: map[string]*Server{}, unanswered: map[string]ask.Answer[Server]{}}
 			for pod, a := range answers {
 				if a.Value == nil {
-					l.silent[pod] = ask.Answer[Server]{Refused: a.Refused, Failure: a.Failure}
+					l.unanswered[pod] = ask.Answer[Server]{Refused: a.Refused, Failure: a.Failure}
 				} else {
 					l.servers[pod] = describe(a.Value)
 				}
 			}
-			return l.facts(past, decision.Unix(now))
+			return l.buildFacts(past, decision.Unix(now))
 		},
 	}
 }
 
-// past is what earlier looks have shown.
-type past struct {
+// history is what the collector remembers of earlier collections.
+type history struct {
 	election election.Tracker
-	// primary is the row that was the only primary last, and volatile what it said then.
+	// primary is the last row that was the only primary. volatile is true if it last reported that it does not persist its data.
 	primary  string
 	volatile bool
-	// rivals are the primaries of the last look, if there were several.
-	rivals  []string
-	podless podless
+	// rivalPrimaries are the primaries of the last collection, if there were several.
+	rivalPrimaries []string
+	podless        podless
 }
 
-// look is what all answers of one collection say together.
-type look struct {
-	pods    *facts.Table[facts.Pod]
-	servers map[string]*Server
-	silent  map[string]ask.Answer[Server]
+// topology is who replicates from whom, according to the answers of one collection.
+// A row is a key of facts.Facts.Members: the name of a pod, or a name for a server without a pod.
+type topology struct {
+	pods       *facts.Table[facts.Pod]
+	servers    map[string]*Server
+	unanswered map[string]ask.Answer[Server]
 
-	// primaries are rows. Primary is the only one, or the last one while it is away. It is empty if there are several.
+	// primaries has the rows of all primaries. primary is the only one, or the last one while it is down. It is empty if there are several.
 	primaries []string
 	primary   string
-	// outside are the primaries without a pod, and whether a replica hears them.
-	outside map[string]bool
-	// busy is a primary that has no connection left for the ACM, while a replica streams from it.
-	busy string
-	// links are those of the pods; strangers those without a pod, by row.
-	links     map[string]Link
-	strangers map[string]stranger
+	// podlessPrimaries has the primaries without a pod. The value is true if a replica streams from that primary.
+	podlessPrimaries map[string]bool
+	// busyPrimary is a primary that has no connection left for the ACM, while a replica streams from it.
+	busyPrimary string
+	// links has the link of each replica, by pod. podlessLinks has the links of replicas without a pod, by row.
+	links        map[string]Link
+	podlessLinks map[string]podlessLink
 }
 
-func (l *look) facts(p *past, now float64) *facts.Facts {
-	l.findPrimary(p.primary, p.rivals)
-	if p.rivals = nil; len(l.primaries) > 1 {
-		p.rivals = l.primaries
+// buildFacts returns the facts of this collection, and updates the history.
+func (l *topology) buildFacts(p *history, now float64) *facts.Facts {
+	l.findPrimary(p.primary, p.rivalPrimaries)
+	p.rivalPrimaries = nil
+	if len(l.primaries) > 1 {
+		p.rivalPrimaries = l.primaries
 	}
 	if l.primary != "" && l.primary != p.primary {
-		p.primary, p.volatile = l.primary, false
+		p.primary = l.primary
+		p.volatile = false
 	}
 	if s := l.servers[l.primary]; s != nil {
 		p.volatile = s.Persists != nil && !*s.Persists
 	}
 	l.findLinks(&p.podless, now)
-	f := &facts.Facts{Replace: true, Members: l.members(&p.podless)}
+	f := &facts.Facts{Replace: true, Members: l.buildMembers(&p.podless)}
 	leader := ""
-	if l.led() {
+	if l.hasLivePrimary() {
 		leader = l.primary
-		f.Shards = map[string]*facts.Shard{"data": l.shard(f.Members)}
+		f.Shards = map[string]*facts.Shard{"data": l.buildShard(f.Members)}
 	}
 	if len(l.servers) == 0 {
 		f.Election = p.election.Lose()
 	} else {
 		f.Election = p.election.Observe(leader, 0, false, now)
 	}
-	f.Raw = l.raw(p.volatile)
+	f.Raw = l.rawFacts(p.volatile)
 	return f
 }
 
-// led says that there is one primary, and that it is up.
-func (l *look) led() bool { return l.servers[l.primary] != nil || l.heard() }
-
-// heard reports whether the primary is known to be up only because a replica streams from it.
-func (l *look) heard() bool {
-	isBusy := l.primary != "" && l.primary == l.busy
-	return l.outside[l.primary] || isBusy
+// hasLivePrimary reports whether there is exactly one primary, and it is up.
+func (l *topology) hasLivePrimary() bool {
+	return l.servers[l.primary] != nil || l.primarySeenOnlyByReplica()
 }
 
-func (l *look) shard(members map[string]*facts.Member) *facts.Shard {
-	shard := &facts.Shard{Leader: l.primary, Replicas: sorted(members), MinInSync: 1}
+// primarySeenOnlyByReplica reports whether the primary is known to be up only because a replica streams from it.
+func (l *topology) primarySeenOnlyByReplica() bool {
+	isBusy := l.primary != "" && l.primary == l.busyPrimary
+	return l.podlessPrimaries[l.primary] || isBusy
+}
+
+// buildShard returns the application's only shard. Its copies in sync are the members that are caught up, without observers.
+func (l *topology) buildShard(members map[string]*facts.Member) *facts.Shard {
+	shard := &facts.Shard{Leader: l.primary, Replicas: sortedKeys(members), MinInSync: 1}
 	if s := l.servers[l.primary]; s != nil {
 		shard.MinInSync += s.Needed
 	}
-	shard.InSync = slices.DeleteFunc(sorted(members), func(row string) bool {
+	shard.InSync = slices.DeleteFunc(sortedKeys(members), func(row string) bool {
 		m := members[row]
 		return m.CaughtUp == nil || !*m.CaughtUp || m.Role == facts.RoleObserver
 	})
 	return shard
 }
 
-func (l *look) raw(volatile bool) map[string]any {
-	raw := map[string]any{"primaries": list(l.primaries)}
+// rawFacts returns the raw facts: the primaries, the replication slots, and the state of synchronous replication.
+func (l *topology) rawFacts(volatile bool) map[string]any {
+	raw := map[string]any{"primaries": sortedList(l.primaries)}
 	if l.primary != "" {
-		raw["primary"], raw["volatile"] = l.primary, volatile
+		raw["primary"] = l.primary
+		raw["volatile"] = volatile
 	}
 	slots := map[string]any{}
 	for pod, r := range l.servers {
 		if r.Source != nil && r.Source.Slot != "" {
-			slots[pod], raw["slots"] = r.Source.Slot, slots
+			slots[pod] = r.Source.Slot
+			raw["slots"] = slots
 		}
 	}
-	s := l.servers[l.primary]
-	if s == nil {
+	primary := l.servers[l.primary]
+	if primary == nil {
 		return raw
 	}
-	var acknowledging []string
-	for pod, link := range l.links {
-		if r := l.servers[pod]; r != nil && r.Source != nil && !link.Copying && slices.Contains(s.Links, link) && (link.Acknowledges || r.Source.Acknowledges) {
-			acknowledging = append(acknowledging, pod)
-		}
-	}
-	for row, other := range l.strangers {
-		if other.source == s && other.Acknowledges && !other.Copying {
-			acknowledging = append(acknowledging, row)
-		}
-	}
-	raw["needed"], raw["falls_back"], raw["acknowledging"] = float64(s.Needed), s.FallsBack, list(acknowledging)
+	raw["needed"] = float64(primary.Needed)
+	raw["falls_back"] = primary.FallsBack
+	raw["acknowledging"] = sortedList(l.acknowledgingReplicas(primary))
 	return raw
 }
 
-func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+// acknowledgingReplicas returns the rows of the replicas that acknowledge the primary's writes.
+func (l *topology) acknowledgingReplicas(primary *Server) []string {
+	var rows []string
+	for pod, link := range l.links {
+		replica := l.servers[pod]
+		if replica == nil || replica.Source == nil {
+			continue
+		}
+		followsPrimary := !link.Copying && slices.Contains(primary.Links, link)
+		acknowledges := link.Acknowledges || replica.Source.Acknowledges
+		if followsPrimary && acknowledges {
+			rows = append(rows, pod)
+		}
+	}
+	for row, link := range l.podlessLinks {
+		if link.source == primary && link.Acknowledges && !link.Copying {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
 
-func list(rows []string) []any { return ask.List(slices.Sorted(slices.Values(rows))) }
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+func sortedList(rows []string) []any { return ask.List(slices.Sorted(slices.Values(rows))) }

@@ -10,103 +10,122 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// podless follows the replicas that no pod of the application runs. A source lists a dead replica until a time-out.
+// podless remembers the replicas that no pod of the application runs. A source lists a dead replica until a time-out.
 type podless struct{ match.Podless }
 
-// stranger is a link that no pod has claimed.
-type stranger struct {
+// podlessLink is a link that has not been matched to a pod, with the server that lists it.
+type podlessLink struct {
 	Link
 	source *Server
 }
 
-// findLinks gives each link to a pod or to a row of its own.
-func (l *look) findLinks(p *podless, now float64) {
-	l.links, l.strangers = map[string]Link{}, map[string]stranger{}
-	var open []stranger
-	for _, pod := range sorted(l.servers) {
+// findLinks assigns each link to a pod, or to a row of its own.
+func (l *topology) findLinks(p *podless, now float64) {
+	l.links = map[string]Link{}
+	l.podlessLinks = map[string]podlessLink{}
+	var open []podlessLink
+	for _, pod := range sortedKeys(l.servers) {
 		for _, link := range l.servers[pod].Links {
-			open = append(open, stranger{link, l.servers[pod]})
+			open = append(open, podlessLink{link, l.servers[pod]})
 		}
 	}
 	open = open[:min(len(open), bound.MaxMembers)]
 	ours := map[string]bool{}
-	open = slices.DeleteFunc(open, func(s stranger) bool {
+	open = slices.DeleteFunc(open, func(s podlessLink) bool {
 		pod := l.podOf(s.Link)
 		if pod != "" {
-			l.links[pod], ours[s.Key] = s.Link, true
+			l.links[pod] = s.Link
+			ours[s.Key] = true
 		}
 		return pod != ""
 	})
-	open = l.guess(open, p, ours)
-	// A pod that does not answer may be any replica that is new here. It holds the others up by itself.
-	nameless := len(l.silent)
+	open = l.guessLinks(open, p, ours)
+	// A new link may belong to a pod that does not answer. It gets no row, since that pod already blocks the other pods' steps.
+	unansweredPods := len(l.unanswered)
 	for _, s := range open {
 		switch {
 		case p.Ours[s.Key]:
 			ours[s.Key] = true
-		case nameless > 0 && p.rowOf(s.Key) == "":
-			nameless--
+		case unansweredPods > 0 && p.rowOf(s.Key) == "":
+			unansweredPods--
 		default:
-			l.strangers[l.strangerRow(s.Link, p)] = s
+			l.podlessLinks[l.podlessRow(s.Link, p)] = s
 		}
 	}
-	p.note(l.strangers, ours, now)
+	p.rememberConnected(l.podlessLinks, ours, now)
 }
 
-// podOf finds a link's pod by what cannot be another's.
-func (l *look) podOf(link Link) string {
+// podOf returns the pod of a link by its unique ID, or else by its host or name. It returns "" if no pod fits.
+func (l *topology) podOf(link Link) string {
 	for pod, s := range l.servers {
 		if link.ID != "" && s.ID == link.ID && s.Source != nil {
 			return pod
 		}
 	}
 	pod := cmp.Or(match.Pod(l.pods, link.Host), match.Pod(l.pods, link.Name))
-	if s := l.servers[pod]; s != nil && (s.Source == nil || s.ID != link.ID) {
+	s := l.servers[pod]
+	if s != nil && (s.Source == nil || s.ID != link.ID) {
 		return ""
 	}
 	return pod
 }
 
-// guess gives a link to each pod that is connected and has none yet. Behind a proxy all have the same address, and
-// charts give all the same name. It returns the links that are left.
-func (l *look) guess(open []stranger, p *podless, ours map[string]bool) []stranger {
-	for _, pod := range sorted(l.servers) {
+// guessLinks assigns the most likely of the open links to each connected replica that has no ID and no link yet. It returns the links
+// that are left. Guessing is necessary because behind a proxy all replicas have the same address, and charts give all the same name.
+func (l *topology) guessLinks(open []podlessLink, p *podless, ours map[string]bool) []podlessLink {
+	for _, pod := range sortedKeys(l.servers) {
 		s := l.servers[pod]
-		if _, found := l.links[pod]; found || s.ID != "" || s.Source == nil || s.Source.State == Cut || len(open) == 0 {
+		_, hasLink := l.links[pod]
+		isConnected := s.Source != nil && s.Source.State != Cut
+		if hasLink || s.ID != "" || !isConnected || len(open) == 0 {
 			continue
 		}
-		likely := func(o stranger) (n int) {
-			for _, sign := range []bool{o.Name == s.Name, o.Copying == (s.Source.State == Copying), p.Ours[o.Key], p.rowOf(o.Key) == ""} {
-				if n *= 2; sign {
-					n++
-				}
-			}
-			return n
-		}
-		best := slices.MaxFunc(open, func(a, b stranger) int { return likely(a) - likely(b) })
-		l.links[pod], ours[best.Key] = best.Link, true
+		best := slices.MaxFunc(open, func(a, b podlessLink) int { return p.matchScore(a, s) - p.matchScore(b, s) })
+		l.links[pod] = best.Link
+		ours[best.Key] = true
 		at := slices.Index(open, best)
 		open = slices.Delete(open, at, at+1)
 	}
 	return open
 }
 
-// podName fits the name of a StatefulSet's pod.
+// matchScore rates how likely a link is to belong to the replica. Each sign outweighs all later ones together.
+func (p *podless) matchScore(link podlessLink, replica *Server) int {
+	signs := []bool{
+		link.Name == replica.Name,
+		link.Copying == (replica.Source.State == Copying),
+		p.Ours[link.Key],
+		p.rowOf(link.Key) == "",
+	}
+	score := 0
+	for _, sign := range signs {
+		score *= 2
+		if sign {
+			score++
+		}
+	}
+	return score
+}
+
+// podName matches the name of a StatefulSet's pod.
 var podName = regexp.MustCompile(`^[a-z][a-z0-9-]*-\d+$`)
 
-func (l *look) strangerRow(link Link, p *podless) string {
+// podlessRow returns the row for a replica without a pod. It keeps the row of earlier collections, and adds a number if the row is taken.
+func (l *topology) podlessRow(link Link, p *podless) string {
 	host := cmp.Or(link.Host, link.Name)
 	if podName.MatchString(link.Name) {
 		host = link.Name
 	}
 	row := cmp.Or(p.rowOf(link.Key), l.rowOf(host, "replica"))
-	_, taken := l.strangers[row]
-	if _, primary := l.outside[row]; taken || primary || l.pods.Get(row) != nil {
-		return fmt.Sprintf("%s-%d", row, len(l.strangers)+1)
+	_, taken := l.podlessLinks[row]
+	_, isPrimary := l.podlessPrimaries[row]
+	if taken || isPrimary || l.pods.Get(row) != nil {
+		return fmt.Sprintf("%s-%d", row, len(l.podlessLinks)+1)
 	}
 	return row
 }
 
+// rowOf returns the remembered row of the link with the key, or "" if there is none.
 func (p *podless) rowOf(key string) string {
 	for row, s := range p.Seen {
 		if s.Key == key {
@@ -116,21 +135,26 @@ func (p *podless) rowOf(key string) string {
 	return ""
 }
 
-// note remembers who is connected. A copy that ends may have been a backup, so nobody misses it.
-func (p *podless) note(strangers map[string]stranger, ours map[string]bool, now float64) {
+// rememberConnected records the replicas without a pod that are connected now. It skips those that receive a full copy: that may be
+// a backup, which must not count as down when it ends.
+func (p *podless) rememberConnected(links map[string]podlessLink, ours map[string]bool, now float64) {
 	p.Begin(ours, now)
-	missed := slices.DeleteFunc(sorted(p.Seen), func(row string) bool { _, there := strangers[row]; return there })
-	for _, row := range sorted(strangers) {
-		if strangers[row].Copying {
+	missed := slices.DeleteFunc(sortedKeys(p.Seen), func(row string) bool {
+		_, isConnected := links[row]
+		return isConnected
+	})
+	for _, row := range sortedKeys(links) {
+		if links[row].Copying {
 			continue
 		}
-		// A pod that is known only by its address returns with another one.
+		// A replica that is known only by its IP address returns with another one. So a new row replaces such a missing row.
 		if !p.Has(row) {
-			if at := slices.IndexFunc(missed, func(old string) bool { return match.Label(old) == "" }); at >= 0 {
+			at := slices.IndexFunc(missed, func(old string) bool { return match.Label(old) == "" })
+			if at >= 0 {
 				delete(p.Seen, missed[at])
 				missed = slices.Delete(missed, at, at+1)
 			}
 		}
-		p.Note(row, match.Sighting{Key: strangers[row].Key, At: now}, bound.MaxMembers)
+		p.Note(row, match.Sighting{Key: links[row].Key, At: now}, bound.MaxMembers)
 	}
 }

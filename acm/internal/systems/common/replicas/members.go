@@ -8,42 +8,45 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/ask"
 )
 
-func member(role facts.Role, healthy, caughtUp bool) *facts.Member {
+func newMember(role facts.Role, healthy, caughtUp bool) *facts.Member {
 	return &facts.Member{Role: role, Voter: new(false), Healthy: &healthy, CaughtUp: &caughtUp, Unknown: map[string]string{}}
 }
 
-func (l *look) members(p *podless) map[string]*facts.Member {
+// buildMembers returns a member for each pod, and for each primary or replica without a pod.
+func (l *topology) buildMembers(p *podless) map[string]*facts.Member {
 	members := map[string]*facts.Member{}
 	for row := range p.Seen {
-		members[row] = member(facts.RoleFollower, false, false)
+		members[row] = newMember(facts.RoleFollower, false, false)
 		members[row].SetUnknown("no pod of the application runs this replica, and it is no longer connected", "lag")
 	}
-	for row, s := range l.strangers {
-		members[row] = l.stranger(s)
+	for row, s := range l.podlessLinks {
+		members[row] = l.podlessMember(s)
 	}
-	for row, heard := range l.outside {
-		members[row] = l.asPrimary(member("", heard, heard))
+	for row, hasReplica := range l.podlessPrimaries {
+		members[row] = l.asPrimary(newMember("", hasReplica, hasReplica))
 	}
-	for pod, a := range l.silent {
-		members[pod] = l.unanswered(pod, a)
+	for pod, a := range l.unanswered {
+		members[pod] = l.unansweredMember(pod, a)
 	}
 	for pod, s := range l.servers {
 		if s.Source == nil {
-			members[pod] = l.asPrimary(member("", true, true))
+			members[pod] = l.asPrimary(newMember("", true, true))
 		} else {
-			members[pod] = l.replica(pod, s)
+			members[pod] = l.replicaMember(pod, s)
 		}
-		members[pod].RequestsPerSecond, members[pod].Connections = s.RequestsPerSecond, s.Connections
-		members[pod].Persists, members[pod].DiskError = s.Persists, s.DiskError
+		members[pod].RequestsPerSecond = s.RequestsPerSecond
+		members[pod].Connections = s.Connections
+		members[pod].Persists = s.Persists
+		members[pod].DiskError = s.DiskError
 	}
 	return members
 }
 
-// unanswered returns the member of a pod that has not told its state.
-func (l *look) unanswered(pod string, a ask.Answer[Server]) *facts.Member {
+// unansweredMember returns the member of a pod that has not reported its state.
+func (l *topology) unansweredMember(pod string, a ask.Answer[Server]) *facts.Member {
 	m := &facts.Member{Voter: new(false), Unknown: map[string]string{}}
-	if pod == l.busy {
-		m = l.asPrimary(member("", true, true))
+	if pod == l.busyPrimary {
+		m = l.asPrimary(newMember("", true, true))
 	} else {
 		a.Unanswered(m, "role", "lag")
 	}
@@ -53,10 +56,12 @@ func (l *look) unanswered(pod string, a ask.Answer[Server]) *facts.Member {
 	return m
 }
 
-func (l *look) asPrimary(m *facts.Member) *facts.Member {
+// asPrimary sets the role and lag of a primary's member, and returns it. Both are unknown unless there is one live primary.
+func (l *topology) asPrimary(m *facts.Member) *facts.Member {
 	switch {
-	case l.led():
-		m.Role, m.Lag = facts.RoleLeader, new(0.0)
+	case l.hasLivePrimary():
+		m.Role = facts.RoleLeader
+		m.Lag = new(0.0)
 	case l.primary == "":
 		m.SetUnknown("there are several primaries", "role", "lag")
 	default:
@@ -65,12 +70,15 @@ func (l *look) asPrimary(m *facts.Member) *facts.Member {
 	return m
 }
 
-func (l *look) replica(pod string, s *Server) *facts.Member {
-	m, why := member(facts.RoleFollower, true, false), ""
+// replicaMember returns the member of a pod that has answered as a replica.
+func (l *topology) replicaMember(pod string, s *Server) *facts.Member {
+	m := newMember(facts.RoleFollower, true, false)
+	why := "" // why the lag is unknown
 	lag, known := l.lagOf(pod, s)
-	switch state := s.Source.State; {
-	case !l.led():
-		// It is not broken. It may have the only data that is left.
+	state := s.Source.State
+	switch {
+	case !l.hasLivePrimary():
+		// The replica stays healthy, because it may have the only data that is left.
 		why = "there is no single primary to compare with"
 	case state == Copying, l.links[pod].Copying:
 		why = "it receives a full copy"
@@ -81,69 +89,77 @@ func (l *look) replica(pod string, s *Server) *facts.Member {
 	case !known:
 		why = "its source does not list it, or its position is not in the newest of its source's log"
 	default:
-		m.Lag, m.CaughtUp = &lag.Amount, new(state == Streaming && lag.CaughtUp)
+		m.Lag = &lag.Amount
+		m.CaughtUp = new(state == Streaming && lag.CaughtUp)
 	}
 	if why != "" {
 		m.SetUnknown(why, "lag")
 	}
-	// Nobody waits for it, not even to connect: PostgreSQL does that only once it has replayed what it has on disk.
+	// No step waits for a delayed replica, not even for it to connect: PostgreSQL connects only once it has replayed what it has on disk.
 	if s.Source.Delayed {
-		m.Role, m.CaughtUp = facts.RoleObserver, new(true)
+		m.Role = facts.RoleObserver
+		m.CaughtUp = new(true)
 	}
-	if l.lockedOut(s) {
-		m.Role, m.Healthy, m.CaughtUp = facts.RoleObserver, new(true), new(true)
+	if l.isLockedOut(s) {
+		m.Role = facts.RoleObserver
+		m.Healthy = new(true)
+		m.CaughtUp = new(true)
 		m.SetUnknown("it has another password, CA or port than the primary, and is no copy until both have the same", "lag")
 	}
 	return m
 }
 
 // whyRebuild returns why a replica that is cut off can never catch up, or "" if that is not known.
-func (l *look) whyRebuild(source *Source) string {
-	// A silent server may be the replica's source, and may have the log.
-	if source.AsksFrom == 0 || len(l.silent) > 0 {
+func (l *topology) whyRebuild(source *Source) string {
+	// A server that has not answered may be the replica's source, and may have the log.
+	if source.RequestedOffset == 0 || len(l.unanswered) > 0 {
 		return ""
 	}
 	// A primary with another log may have lost its data, and then the replica has the only copy.
 	primary := l.servers[l.primary]
-	if primary == nil || primary.Log != source.AsksOf || primary.KeptFrom <= source.AsksFrom {
+	if primary == nil || primary.Log != source.RequestedLog || primary.KeptFrom <= source.RequestedOffset {
 		return ""
 	}
 	return "the WAL that it requests has already been removed from " + l.primary
 }
 
-// lockedOut says whether a replica cannot connect before a rollout has reached the primary too. Waiting for it would never end.
-func (l *look) lockedOut(s *Server) bool {
+// isLockedOut reports whether a replica is cut off and has another password, CA or port than the primary. It cannot connect before
+// the rollout has reached the primary too, so waiting for it would never end.
+func (l *topology) isLockedOut(s *Server) bool {
 	primary := l.servers[l.primary]
-	return primary != nil && s.Source.State == Cut && s.Reached != primary.Reached
+	return primary != nil && s.Source.State == Cut && s.ConnectionSettings != primary.ConnectionSettings
 }
 
-// lagOf returns false if the replica's lag is unknown.
-func (l *look) lagOf(pod string, s *Server) (Lag, bool) {
+// lagOf returns a replica's lag, and false if that is unknown.
+func (l *topology) lagOf(pod string, s *Server) (Lag, bool) {
 	if !s.Source.LagInLink {
-		bytes, known := l.lag(s)
+		bytes, known := l.bytesBehindPrimary(s)
 		return Lag{Amount: bytes, CaughtUp: bytes <= maxLag}, known
 	}
 	listed := l.links[pod].Lag
-	if listed == nil || l.serving(s.Source.Log) == nil {
+	if listed == nil || l.serverOfLog(s.Source.Log) == nil {
 		return Lag{}, false
 	}
 	return *listed, true
 }
 
-// lag adds up what is missing on the way from the primary. Of a primary without a pod, only what has arrived is known.
-func (l *look) lag(s *Server) (float64, bool) {
+// bytesBehindPrimary adds up the lag of each hop from the primary to the replica. It returns false if a hop's lag is unknown.
+// If the primary has not answered, the last hop counts only what the replica has received and not applied.
+func (l *topology) bytesBehindPrimary(s *Server) (float64, bool) {
 	sum := 0.0
 	for range l.servers {
-		source := l.serving(s.Source.Log)
+		source := l.serverOfLog(s.Source.Log)
 		if source == nil {
-			bytes, known := behind([]Position{s.Source.Received}, s.Source.Applied)
-			return sum + bytes, known && l.heard()
+			bytes, known := bytesBehind([]Position{s.Source.Received}, s.Source.Applied)
+			return sum + bytes, known && l.primarySeenOnlyByReplica()
 		}
-		bytes, known := behind(source.Ends, s.Source.Applied)
-		if !known || !listed(source, s.ID) {
+		bytes, known := bytesBehind(source.Ends, s.Source.Applied)
+		if !known || !sourceListsReplica(source, s.ID) {
 			return 0, false
 		}
-		if sum, s = sum+bytes, source; s.Source == nil {
+		sum += bytes
+		s = source
+		if s.Source == nil {
 			return sum, true
 		}
 		if s.Source.State != Streaming || s.Source.Delayed {
@@ -153,16 +169,19 @@ func (l *look) lag(s *Server) (float64, bool) {
 	return 0, false
 }
 
-// listed says that the source knows the replica. A replica notices a dead link only after a time-out.
-func listed(source *Server, id string) bool {
+// sourceListsReplica reports whether the source has a link with the replica's ID, or the replica has no ID. The replica's own
+// state is not enough, because it notices a dead link only after a time-out.
+func sourceListsReplica(source *Server, id string) bool {
 	return id == "" || slices.ContainsFunc(source.Links, func(link Link) bool { return link.ID == id })
 }
 
-// stranger is what a source says of a replica. It may be delayed on purpose, so it only has to receive.
-func (l *look) stranger(s stranger) *facts.Member {
-	m := member(facts.RoleFollower, true, !s.Copying)
+// podlessMember returns the member of a replica without a pod, from what its source reports. The replica may be delayed on purpose,
+// so it is caught up once it has received the log, applied or not.
+func (l *topology) podlessMember(s podlessLink) *facts.Member {
+	m := newMember(facts.RoleFollower, true, !s.Copying)
 	if s.Lag != nil {
-		m.Lag, m.CaughtUp = &s.Lag.Amount, &s.Lag.CaughtUp
+		m.Lag = &s.Lag.Amount
+		m.CaughtUp = &s.Lag.CaughtUp
 		return m
 	}
 	if s.Copying || s.Received == nil {
@@ -173,7 +192,8 @@ func (l *look) stranger(s stranger) *facts.Member {
 	if s.source.Source != nil {
 		ends = []Position{s.source.Source.Received}
 	}
-	lag, known := behind(ends, *s.Received)
-	m.Lag, m.CaughtUp = &lag, new(known && lag <= maxLag)
+	lag, known := bytesBehind(ends, *s.Received)
+	m.Lag = &lag
+	m.CaughtUp = new(known && lag <= maxLag)
 	return m
 }

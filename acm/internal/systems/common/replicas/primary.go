@@ -9,33 +9,34 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// findPrimary counts every server that follows nobody, and every source from which a replica streams and that no
-// answering pod runs. Last is the primary of earlier looks.
-func (l *look) findPrimary(last string, rivals []string) {
-	l.outside = map[string]bool{}
-	for _, pod := range sorted(l.servers) {
+// findPrimary sets l.primaries and l.primary. A primary is a server without a source, or a source from which a replica streams and
+// that no answering pod runs. last is the primary of earlier collections, and rivals are the last primaries if there were several.
+func (l *topology) findPrimary(last string, rivals []string) {
+	l.podlessPrimaries = map[string]bool{}
+	for _, pod := range sortedKeys(l.servers) {
 		if l.servers[pod].Source == nil {
 			l.primaries = append(l.primaries, pod)
 		}
 	}
-	own := len(l.primaries) > 0
+	primaryAnswers := len(l.primaries) > 0
 	l.addFormerPrimaries()
 	// Replicas may know one source by several hosts.
 	logs := map[string]bool{}
-	for _, source := range l.roots() {
+	for _, source := range l.unansweredSources() {
 		if source.State == Streaming && !logs[source.Log] {
 			logs[source.Log] = true
-			l.addSource(source, last, own)
+			l.addSource(source, last, primaryAnswers)
 		}
 	}
 	// The primary of a second cluster is still one while it is down, or its pod would pass for a broken replica.
 	for _, pod := range rivals {
-		if _, silent := l.silent[pod]; silent && !slices.Contains(l.primaries, pod) {
+		_, unanswered := l.unanswered[pod]
+		if unanswered && !slices.Contains(l.primaries, pod) {
 			l.primaries = append(l.primaries, pod)
 		}
 	}
 	if len(l.primaries) == 0 {
-		l.addAbsent(last)
+		l.addAbsentPrimary(last)
 	}
 	if len(l.primaries) == 1 {
 		l.primary = l.primaries[0]
@@ -44,12 +45,12 @@ func (l *look) findPrimary(last string, rivals []string) {
 
 // addFormerPrimaries counts the primary of a replica that is cut off, and whose data may not come from today's primary. That happens
 // when a primary loses its volume and begins empty. The replica then has the only data, and must not pass for a broken one.
-func (l *look) addFormerPrimaries() {
+func (l *topology) addFormerPrimaries() {
 	if len(l.primaries) != 1 {
 		return
 	}
 	primary := l.servers[l.primaries[0]]
-	for _, pod := range sorted(l.servers) {
+	for _, pod := range sortedKeys(l.servers) {
 		s := l.servers[pod]
 		if s.Source == nil || s.Source.State == Streaming {
 			continue
@@ -57,7 +58,7 @@ func (l *look) addFormerPrimaries() {
 		if s.Cluster != primary.Cluster || mayBeAheadOf(primary, s.Source) {
 			row := "former-primary-of-" + pod
 			l.primaries = append(l.primaries, row)
-			l.outside[row] = false
+			l.podlessPrimaries[row] = false
 		}
 	}
 }
@@ -79,19 +80,22 @@ func isOlderFile(file, other string) bool {
 	return sameLog && order < 0
 }
 
-// roots are the sources that no answering pod serves.
-func (l *look) roots() (roots []*Source) {
-	for _, pod := range sorted(l.servers) {
+// unansweredSources returns the replicas' sources that are none of the answering pods.
+func (l *topology) unansweredSources() (roots []*Source) {
+	for _, pod := range sortedKeys(l.servers) {
 		source := l.servers[pod].Source
-		if source != nil && l.serving(source.Log) == nil && l.servers[match.Pod(l.pods, source.Host)] == nil {
+		if source == nil {
+			continue
+		}
+		if l.serverOfLog(source.Log) == nil && l.servers[match.Pod(l.pods, source.Host)] == nil {
 			roots = append(roots, source)
 		}
 	}
 	return roots
 }
 
-// serving is the server of a log; nil if none has answered.
-func (l *look) serving(log string) *Server {
+// serverOfLog returns the answering server that serves the log, or nil if there is none.
+func (l *topology) serverOfLog(log string) *Server {
 	for _, s := range l.servers {
 		if log != "" && s.Log == log {
 			return s
@@ -100,56 +104,61 @@ func (l *look) serving(log string) *Server {
 	return nil
 }
 
-// addSource notes a source that a replica hears. Beside a primary that answers, a silent pod is taken for a replica that
-// passes the log on.
-func (l *look) addSource(source *Source, last string, own bool) {
-	row := l.silentAt(source.Host)
-	if _, silent := l.silent[last]; row == "" && silent && !own {
+// addSource counts a source that has not answered, and from which a replica streams, as a primary. If another primary answers,
+// an unanswered pod is not counted: it is taken for a replica that passes the log on.
+func (l *topology) addSource(source *Source, last string, primaryAnswers bool) {
+	row := l.unansweredPodAt(source.Host)
+	_, lastUnanswered := l.unanswered[last]
+	if row == "" && lastUnanswered && !primaryAnswers {
 		row = last
 	}
 	switch {
-	case row != "" && own:
+	case row != "" && primaryAnswers:
 		return
 	case row == "":
 		row = l.rowOf(source.Host, "primary")
-		if !own && row != last && l.unsure() {
+		if !primaryAnswers && row != last && l.hasPodInUnknownState() {
 			return
 		}
-		l.outside[row] = true
-	case facts.HasTooManyClients(l.silent[row].Failure):
-		l.busy = row
+		l.podlessPrimaries[row] = true
+	case facts.HasTooManyClients(l.unanswered[row].Failure):
+		l.busyPrimary = row
 	}
 	if !slices.Contains(l.primaries, row) {
 		l.primaries = append(l.primaries, row)
 	}
 }
 
-// addAbsent names the primary while nobody hears it.
-func (l *look) addAbsent(last string) {
-	if _, silent := l.silent[last]; silent {
+// addAbsentPrimary sets the primary when none answers and no replica streams from one. It prefers the last primary, then an unanswered
+// pod that a replica names as its source, then a source without a pod.
+func (l *topology) addAbsentPrimary(last string) {
+	if _, unanswered := l.unanswered[last]; unanswered {
 		l.primaries = []string{last}
 		return
 	}
-	roots := l.roots()
-	for _, source := range roots {
-		if pod := l.silentAt(source.Host); pod != "" {
+	sources := l.unansweredSources()
+	for _, source := range sources {
+		if pod := l.unansweredPodAt(source.Host); pod != "" {
 			l.primaries = []string{pod}
 			return
 		}
 	}
-	if len(roots) == 0 {
+	if len(sources) == 0 {
 		return
 	}
-	if row := l.rowOf(roots[0].Host, "primary"); len(l.silent) == 0 || row == last {
-		l.primaries, l.outside[row] = []string{row}, false
+	row := l.rowOf(sources[0].Host, "primary")
+	if len(l.unanswered) == 0 || row == last {
+		l.primaries = []string{row}
+		l.podlessPrimaries[row] = false
 	}
 }
 
-// silentAt is the pod without an answer that a host means. Charts name a primary's Service like its StatefulSet.
-func (l *look) silentAt(host string) string {
+// unansweredPodAt returns the unanswered pod that a host name refers to, or "". Charts name a primary's Service like its StatefulSet,
+// so the name of a set also refers to its only unanswered pod.
+func (l *topology) unansweredPodAt(host string) string {
 	named := match.Pod(l.pods, host)
 	var ofSet []string
-	for pod := range l.silent {
+	for pod := range l.unanswered {
 		if pod == named {
 			return pod
 		}
@@ -163,9 +172,9 @@ func (l *look) silentAt(host string) string {
 	return ""
 }
 
-// unsure says that some pod may run a server of which nothing is known.
-func (l *look) unsure() bool {
-	for _, a := range l.silent {
+// hasPodInUnknownState reports whether some pod has not answered although its server may be running.
+func (l *topology) hasPodInUnknownState() bool {
+	for _, a := range l.unanswered {
 		if a.Refused == "" {
 			return true
 		}
@@ -173,8 +182,9 @@ func (l *look) unsure() bool {
 	return false
 }
 
-// rowOf names a server without a pod. The first label of a host name is its pod in another StatefulSet.
-func (l *look) rowOf(host, otherwise string) string {
+// rowOf returns the row for a server without a pod. It prefers the first label of the host name, which is the server's pod
+// in another StatefulSet.
+func (l *topology) rowOf(host, otherwise string) string {
 	for _, row := range []string{match.Label(host), host} {
 		if row != "" && l.pods.Get(row) == nil {
 			return row

@@ -1,8 +1,8 @@
-// Package replicas makes facts of plain replication: one primary, replicas that read its log, and nothing that fails
-// over. Each system only says what one of its servers has answered.
+// Package replicas derives facts for plain replication: one primary, replicas that read its log, and no automatic
+// failover. Each system only converts the answer of one server to a Server.
 package replicas
 
-// State is how a replica gets on, by its own word.
+// State is the state of replication, as the replica reports it.
 type State int
 
 // States of a replica.
@@ -11,27 +11,27 @@ const (
 	Cut State = iota
 	// Copying: it receives or loads a full copy.
 	Copying
-	// Paused: it applies nothing because somebody said so.
+	// Paused: it applies nothing because a user has paused it.
 	Paused
 	// Streaming: it receives and applies.
 	Streaming
 )
 
-// Position is a place in a log, in bytes. File is empty in a log that counts through.
+// Position is a place in a log, in bytes. File is empty in a log whose offsets continue across files.
 type Position struct {
 	File   string `json:"file"`
 	Offset int64  `json:"offset"`
 }
 
-// Server is what one server says of itself.
+// Server is what one server reports about itself.
 type Server struct {
 	// ID and Name are those of its Link at its source. Only an ID is unique. Both may be empty.
 	ID, Name string
-	// Cluster names the data that the server was copied from, or has begun. It is empty if the system does not tell.
+	// Cluster identifies the data that the server was copied from, or has initialized. It is empty if the system does not report that.
 	Cluster string
 	// Log names the log that it serves. It is empty for a replica that passes its source's log on unchanged.
 	Log string
-	// Ends are those of the newest files of Log, oldest first.
+	// Ends are the end positions of the newest files of Log, oldest first.
 	Ends []Position
 	// KeptFrom is the Offset of the oldest log that the server still has, or 0 if that is unknown.
 	KeptFrom int64
@@ -46,9 +46,9 @@ type Server struct {
 	// Persists and DiskError are as in facts.Member.
 	Persists  *bool
 	DiskError string
-	// Reached stands for the password, the certificates and the port of a server that uses the same ones to reach its source. It is
-	// comparable, and nil in a system that keeps them with its data.
-	Reached any
+	// ConnectionSettings stands for the password, the certificates and the port of a server that uses the same ones to reach its source.
+	// It is comparable, and nil in a system that keeps them with its data.
+	ConnectionSettings any
 
 	RequestsPerSecond, Connections *float64
 }
@@ -62,31 +62,31 @@ type Source struct {
 	Slot string
 	// Problem is why the replica is Cut, in the server's words. It may be empty.
 	Problem string
-	// LogRefused: the source answers, and does not have the log that the replica requests. Only MySQL tells that.
+	// LogRefused is true if the source answers, and does not have the log that the replica requests. Only MySQL reports that.
 	LogRefused bool
-	// AsksFrom is the Offset in the log AsksOf that the replica can get only from its source, or 0 if that is unknown.
-	AsksFrom int64
-	AsksOf   string
-	// LagInLink is true if the positions say nothing, and only the source's Link tells the lag.
+	// RequestedOffset is the Offset in RequestedLog that the replica can get only from its source, or 0 if that is unknown.
+	RequestedOffset int64
+	RequestedLog    string
+	// LagInLink is true if the positions are meaningless, and only the source's Link has the lag.
 	LagInLink bool
-	// Delayed: it lags on purpose.
+	// Delayed is true if the replica lags on purpose.
 	Delayed bool
-	// Acknowledges is for systems in which only the replica knows that.
+	// Acknowledges is like Link.Acknowledges, for systems in which only the replica reports that.
 	Acknowledges bool
 }
 
 // Link is a replica as its source sees it.
 type Link struct {
-	// Key tells it from the source's other links, and stays while it is connected.
+	// Key distinguishes the link from the source's other links. It stays the same while the replica is connected.
 	Key            string
 	ID, Name, Host string
-	// Copying: it receives a full copy.
+	// Copying is true while the replica receives a full copy.
 	Copying bool
 	// Received is nil if the source does not know it.
 	Received *Position
-	// Lag is nil unless the source tells it in place of Received.
+	// Lag is nil unless the source reports it in place of Received.
 	Lag *Lag
-	// Acknowledges: the source would count it for Needed.
+	// Acknowledges is true if the source would count the replica for Server.Needed.
 	Acknowledges bool
 }
 
@@ -99,11 +99,13 @@ type Lag struct {
 // maxLag is by how many bytes a replica may be behind and count as caught up. Servers are not asked at one instant.
 const maxLag = 1 << 20
 
-// behind is how many bytes of a log come after a position. False if its file is not among the ends.
-func behind(ends []Position, at Position) (float64, bool) {
-	found, bytes := false, -float64(at.Offset)
+// bytesBehind returns how many bytes of a log come after a position. It returns false if the position's file is not among the ends.
+func bytesBehind(ends []Position, at Position) (float64, bool) {
+	found := false
+	bytes := -float64(at.Offset)
 	for _, end := range ends {
-		if found = found || end.File == at.File; found {
+		found = found || end.File == at.File
+		if found {
 			bytes += float64(end.Offset)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxBody is how many bytes an answer may have. A cluster with 100,000 shards tells of them in a third of it.
+	// maxBody is how many bytes an answer may have. A cluster with 100,000 shards needs a third of that to list them.
 	maxBody   = 64 << 20
 	maxHeader = 64 << 10
 	// maxDepth is how deeply JSON may be nested.
@@ -20,15 +20,18 @@ const (
 	// A byte is in memory three times: as it was read, in the whole answer, and decoded. An object or an array becomes a map, a
 	// struct or a slice. So may any element of an array: the decoder makes room for a struct even where it finds 0 or null. Each
 	// further key needs a place in a map.
-	costOfByte, costOfContainer, costOfKey = 3, 256, 64
+	costOfByte      = 3
+	costOfContainer = 256
+	costOfKey       = 64
 )
 
-// readBody reads within the limit of one answer, and within the allowance of the collection. The body is decompressed already.
-func readBody(ctx context.Context, response *http.Response, most int, wanted func([]byte) bool) ([]byte, error) {
-	if response.ContentLength > int64(most) {
-		return nil, bound.Size(most)
+// readBody reads a decompressed body of at most maxBytes, and charges the collection's memory allowance for it.
+// If wanted is not nil, it filters the lines: see Client.Metrics.
+func readBody(ctx context.Context, response *http.Response, maxBytes int, wanted func([]byte) bool) ([]byte, error) {
+	if response.ContentLength > int64(maxBytes) {
+		return nil, bound.Size(maxBytes)
 	}
-	read, allowance := 0, memory.AllowanceOf(ctx)
+	allowance := memory.AllowanceOf(ctx)
 	// Reading what cannot fit would cost CPU, and take the allowance from the other members meanwhile.
 	if declared := int(response.ContentLength); declared > 0 && wanted == nil {
 		if err := allowance.Spend(declared * costOfByte); err != nil {
@@ -38,22 +41,27 @@ func readBody(ctx context.Context, response *http.Response, most int, wanted fun
 		_, err := io.ReadFull(response.Body, body)
 		return body, err
 	}
-	whole := &counted{response.Body, func(n int) error {
-		if read += n; read > most {
-			return bound.Size(most)
+	read := 0
+	limited := &countingReader{response.Body, func(n int) error {
+		read += n
+		if read > maxBytes {
+			return bound.Size(maxBytes)
 		}
 		return nil
 	}}
-	return io.ReadAll(&counted{filtered(whole, response.StatusCode, wanted), func(n int) error { return allowance.Spend(n * costOfByte) }})
+	filtered := filterLines(limited, response.StatusCode, wanted)
+	charged := &countingReader{filtered, func(n int) error { return allowance.Spend(n * costOfByte) }}
+	return io.ReadAll(charged)
 }
 
-type counted struct {
+// countingReader passes the size of each read to count, which may reject it.
+type countingReader struct {
 	from  io.Reader
 	count func(bytes int) error
 }
 
-// Read withholds what count refuses.
-func (c *counted) Read(into []byte) (int, error) {
+// Read returns the next data, or the error of count in place of data that count rejects.
+func (c *countingReader) Read(into []byte) (int, error) {
 	n, err := c.from.Read(into)
 	if err := c.count(n); err != nil {
 		return 0, err
@@ -61,20 +69,26 @@ func (c *counted) Read(into []byte) (int, error) {
 	return n, err
 }
 
-// AffordReply spends what a text and its values take, for a collector that reads without a Client.
+// AffordReply charges the collection's memory allowance for a JSON text and its decoded values. It is for a collector that reads
+// without a Client.
 func AffordReply(ctx context.Context, text []byte) error {
 	if err := memory.AllowanceOf(ctx).Spend(len(text) * costOfByte); err != nil {
 		return err
 	}
-	return affordJSON(ctx, text)
+	return spendOnJSON(ctx, text)
 }
 
-// affordJSON spends what the values will take once they are decoded. Three bytes, "{},", can become hundreds.
-func affordJSON(ctx context.Context, text []byte) error {
-	// open are the brackets around the present value. An element of an array is paid for at the comma or bracket before it.
-	cost, open, quoted := 0, []byte{'{'}, false
+// spendOnJSON charges the collection's memory allowance for decoding a text, and rejects nesting beyond maxDepth.
+// Three bytes, "{},", can become hundreds.
+func spendOnJSON(ctx context.Context, text []byte) error {
+	cost := 0
+	quoted := false
+	// open has the brackets around the current value. An element of an array is charged at the comma or bracket before it.
+	open := []byte{'{'}
 	for i := 0; i < len(text) && cost <= memory.MaxBytes; i++ {
-		switch c, inArray := text[i], open[len(open)-1] == '['; {
+		c := text[i]
+		inArray := open[len(open)-1] == '['
+		switch {
 		case c == '"':
 			quoted = !quoted
 		case quoted && c == '\\':
@@ -84,7 +98,8 @@ func affordJSON(ctx context.Context, text []byte) error {
 			if len(open) > maxDepth {
 				return fmt.Errorf("answers with JSON that is nested more than %d deep", maxDepth)
 			}
-			if open = append(open, c); c == '[' || !inArray {
+			open = append(open, c)
+			if c == '[' || !inArray {
 				cost += costOfContainer
 			}
 		case c == '}' || c == ']':

@@ -55,8 +55,8 @@ func TestBounds(t *testing.T) {
 	})
 	t.Run("labels", func(t *testing.T) {
 		series := func(n int) []byte { return []byte("up{" + strings.Repeat(`a="=\"=",`, n) + "} 1\n") }
-		require.NoError(t, affordMetrics(t.Context(), append(series(maxLabels), series(maxLabels)...)))
-		require.ErrorContains(t, affordMetrics(t.Context(), series(maxLabels+1)), "more than 128 labels")
+		require.NoError(t, spendOnMetrics(t.Context(), append(series(maxLabels), series(maxLabels)...)))
+		require.ErrorContains(t, spendOnMetrics(t.Context(), series(maxLabels+1)), "more than 128 labels")
 	})
 	t.Run("a hundred exporters of a megabyte fit", func(t *testing.T) {
 		url, ctx := serving(t, strings.Repeat(`other{text="`+strings.Repeat("x", 184)+`"} 1`+"\n", 5000)+"up 1\n"), memory.Allow(t.Context())
@@ -69,7 +69,7 @@ func TestBounds(t *testing.T) {
 		const one = `{"state":"STARTED","primary":false,"node":"0123456789012345678901"}`
 		text, ctx := []byte("{"+strings.Repeat(`"10":[`+one+","+one+"],", 100_000)+`"":0}`), memory.Allow(t.Context())
 		require.NoError(t, memory.AllowanceOf(ctx).Spend(len(text)*costOfByte))
-		require.NoError(t, affordJSON(ctx, text))
+		require.NoError(t, spendOnJSON(ctx, text))
 	})
 	t.Run("small values that take much memory", func(t *testing.T) {
 		require.ErrorContains(t, get("["+strings.Repeat("{},", 2<<20)+"{}]"), "more than 256 MiB of memory")
@@ -129,7 +129,7 @@ func FuzzJSON(f *testing.F) {
 			deepest = max(deepest, depth)
 		}
 		for _, around := range []int{maxDepth - 2, maxDepth} {
-			err := affordJSON(t.Context(), []byte(strings.Repeat("[", around)+text))
+			err := spendOnJSON(t.Context(), []byte(strings.Repeat("[", around)+text))
 			if json.Valid([]byte(text)) {
 				require.Equal(t, around+deepest > maxDepth, err != nil)
 			}
@@ -149,10 +149,10 @@ func FuzzLines(f *testing.F) {
 				want += "\n"
 			}
 		}
-		got, err := io.ReadAll(&lines{from: bufio.NewReaderSize(strings.NewReader(page), 16), wanted: wanted})
+		got, err := io.ReadAll(&lineFilter{from: bufio.NewReaderSize(strings.NewReader(page), 16), wanted: wanted})
 		require.NoError(t, err)
 		require.Equal(t, want, string(got))
-		if err := affordMetrics(t.Context(), got); err != nil {
+		if err := spendOnMetrics(t.Context(), got); err != nil {
 			require.Greater(t, strings.Count(page, "="), maxLabels)
 		}
 	})

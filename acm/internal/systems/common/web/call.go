@@ -7,16 +7,16 @@ import (
 	"slices"
 )
 
-// maxOfCall is how many bytes the answer to a Call may have.
-const maxOfCall = 1 << 20
+// maxCallBody is how many bytes the answer to a Call may have.
+const maxCallBody = 1 << 20
 
 // Call sends a request for its effect, and returns the answer. It succeeds with a status of 2xx, or with an accepted one.
 func (c *Client) Call(request *http.Request, accepted []int32) (*Status, error) {
 	small := *c
-	small.maxBody = maxOfCall
-	body, err := small.do(request, nil)
+	small.maxBody = maxCallBody
+	body, err := small.fetchBody(request, nil)
 	if err == nil {
-		return &Status{Code: http.StatusOK, Excerpt: c.beginning(body), Body: body}, nil
+		return &Status{Code: http.StatusOK, Excerpt: c.redactedExcerpt(body), Body: body}, nil
 	}
 	if s, answered := errors.AsType[*Status](err); answered {
 		if s.Code/100 == 2 || slices.Contains(accepted, int32(s.Code)) {
@@ -25,7 +25,7 @@ func (c *Client) Call(request *http.Request, accepted []int32) (*Status, error) 
 		return nil, s
 	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return nil, errors.New(c.beginning([]byte(failed.Err.Error()))) // net/http quotes an answer that is no HTTP
+		return nil, errors.New(c.redactedExcerpt([]byte(failed.Err.Error()))) // net/http quotes an answer that is no HTTP
 	}
 	return nil, err
 }

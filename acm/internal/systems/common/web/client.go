@@ -30,13 +30,13 @@ type Client struct {
 	secrets credentials.Folder
 	maxBody int
 	headers map[string]string
-	// post: Get and Text send POST, with the body unless that is nil.
+	// post makes Get and Text send POST, with body unless that is nil.
 	post bool
 	body []byte
 }
 
-// New makes a client that shows what the folder holds: username and password, or a token; tls.crt and tls.key. It
-// trusts ca.crt, else the CAs of the system.
+// New returns a client that authenticates with the folder's credentials: username and password, or a token; tls.crt and tls.key. It
+// trusts ca.crt, or else the CAs of the system.
 func New(secrets credentials.Folder, namespace string) *Client {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
@@ -53,18 +53,18 @@ func New(secrets credentials.Folder, namespace string) *Client {
 			DialContext: dial, DialTLSContext: dialTLS, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
 			MaxResponseHeaderBytes: maxHeader,
 		},
-		CheckRedirect: stay,
+		CheckRedirect: refuseRedirect,
 	}}
 }
 
-// With is the same client, on the same connections, that sends these headers too.
+// With returns a copy of the client that shares its connections, and also sends these headers.
 func (c *Client) With(headers map[string]string) *Client {
 	with := *c
 	with.headers = headers
 	return &with
 }
 
-// Posting returns the same client, on the same connections, whose Get and Text send POST. The body is JSON, or nil.
+// Posting returns a copy of the client that shares its connections, and whose Get and Text send POST. The body is JSON, or nil.
 func (c *Client) Posting(body []byte) *Client {
 	with := *c
 	with.post = true
@@ -80,10 +80,10 @@ func (c *Client) Method() string {
 	return http.MethodGet
 }
 
-// stay follows no redirect: whoever is asked answers for itself.
-func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+// refuseRedirect makes the client follow no redirect, so that an answer always comes from the server that was asked.
+func refuseRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// URL is that of a path on a pod's port, with https when the folder has keys for it.
+// URL returns the URL of a path at a pod's address. The scheme is https if the folder has TLS files for that address.
 func (c *Client) URL(address, path string) string {
 	scheme := "http"
 	if c.secrets.To(address).TLS() != (credentials.Files{}) {
@@ -98,7 +98,7 @@ type Status struct {
 	Code int
 	// Excerpt is the beginning of the answer.
 	Excerpt string
-	// Body is all of it; it may hold what was sent, credentials included.
+	// Body is the whole answer. It may echo the request, credentials included.
 	Body []byte
 }
 
@@ -109,41 +109,44 @@ func (s *Status) Error() string {
 // NotJSON is the error for an answer with status 200 that cannot be decoded.
 type NotJSON struct {
 	error
-	// Body may hold what was sent, as that of a Status.
+	// Body may echo the request, credentials included.
 	Body []byte
 }
 
 func (n *NotJSON) Unwrap() error { return n.error }
 
-// Get reads one JSON document into the value. The error is a Status when the server says no.
+// Get reads one JSON document into the value. For an HTTP status other than 200, the error is a Status.
 func (c *Client) Get(ctx context.Context, url string, into any) error {
 	text, err := c.Text(ctx, url, "application/json")
-	// Callers decode some refusals, too.
-	if no, refused := errors.AsType[*Status](err); refused && json.Valid(no.Body) {
-		return cmp.Or(affordJSON(ctx, no.Body), err)
+	// Callers also decode the bodies of some errors.
+	status, isStatus := errors.AsType[*Status](err)
+	if isStatus && json.Valid(status.Body) {
+		if err := spendOnJSON(ctx, status.Body); err != nil {
+			return err
+		}
 	}
 	if err != nil {
 		return err
 	}
-	if err := affordJSON(ctx, text); err != nil {
+	if err := spendOnJSON(ctx, text); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return &NotJSON{fmt.Errorf("want JSON, it answers %q: %w", c.beginning(text), err), text}
+		return &NotJSON{fmt.Errorf("want JSON, it answers %q: %w", c.redactedExcerpt(text), err), text}
 	}
 	return nil
 }
 
-// Text reads an answer of a media type. The error is a Status when the server says no.
+// Text requests the media type accept, and returns the body. For an HTTP status other than 200, the error is a Status.
 func (c *Client) Text(ctx context.Context, url, accept string) ([]byte, error) {
-	request, err := c.request(ctx, url, accept)
+	request, err := c.newRequest(ctx, url, accept)
 	if err != nil {
 		return nil, err
 	}
-	return c.do(request, nil)
+	return c.fetchBody(request, nil)
 }
 
-func (c *Client) request(ctx context.Context, url, accept string) (*http.Request, error) {
+func (c *Client) newRequest(ctx context.Context, url, accept string) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, c.Method(), url, bytes.NewReader(c.body))
 	if err != nil {
 		return nil, err
@@ -159,8 +162,8 @@ func (c *Client) request(ctx context.Context, url, accept string) (*http.Request
 	return request, nil
 }
 
-// Send is for agents: it changes something, with a body as JSON unless that is nil. The error is a Status when the
-// server says no.
+// Send sends an agent's request that changes something, with body as JSON unless that is nil. For an HTTP status other than 200,
+// the error is a Status.
 func (c *Client) Send(ctx context.Context, method, url string, body any) error {
 	var text bytes.Buffer
 	if body != nil {
@@ -173,7 +176,7 @@ func (c *Client) Send(ctx context.Context, method, url string, body any) error {
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	_, err = c.do(request, nil)
+	_, err = c.fetchBody(request, nil)
 	return err
 }
 
@@ -185,12 +188,14 @@ func Refusal(err error, codes ...int) *Status {
 	return nil
 }
 
-func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, error) {
-	send := func() (int, []byte, error) { return c.send(request, wanted) }
-	if tap, some := request.Context().Value(tapKey{}).(Tap); some {
+// fetchBody sends the request, through the context's Tap if there is one, and returns the body. For an HTTP status other than 200,
+// the error is a Status.
+func (c *Client) fetchBody(request *http.Request, wanted func([]byte) bool) ([]byte, error) {
+	send := func() (int, []byte, error) { return c.roundTrip(request, wanted) }
+	if tap, hasTap := request.Context().Value(tapKey{}).(Tap); hasTap {
 		send = func() (int, []byte, error) {
 			return tap(request.URL, c.body, func() (int, []byte, error) {
-				code, text, err := c.send(request, wanted)
+				code, text, err := c.roundTrip(request, wanted)
 				return code, c.redactText(text), err
 			})
 		}
@@ -200,23 +205,25 @@ func (c *Client) do(request *http.Request, wanted func([]byte) bool) ([]byte, er
 	case err != nil:
 		return nil, err
 	case code != http.StatusOK:
-		return nil, &Status{Code: code, Excerpt: c.beginning(text), Body: text}
+		return nil, &Status{Code: code, Excerpt: c.redactedExcerpt(text), Body: text}
 	}
 	return text, nil
 }
 
-func (c *Client) send(request *http.Request, wanted func([]byte) bool) (code int, text []byte, err error) {
+// roundTrip adds the headers and credentials to the request, sends it, and reads the body within the limits.
+func (c *Client) roundTrip(request *http.Request, wanted func([]byte) bool) (code int, text []byte, err error) {
 	secrets := c.secrets.To(Address(request.URL))
 	ownHeader := false
 	for name, value := range c.headers {
 		ownHeader = ownHeader || HasSecret(value)
-		if value, err = withSecrets(value, secrets); err != nil {
+		value, err = withSecrets(value, secrets)
+		if err != nil {
 			return 0, nil, fmt.Errorf("header %s: %w", name, err)
 		}
 		request.Header.Set(name, value)
 	}
 	if !ownHeader {
-		if err := Identify(request, secrets); err != nil {
+		if err := SetAuthorization(request, secrets); err != nil {
 			return 0, nil, err
 		}
 	}
@@ -227,45 +234,52 @@ func (c *Client) send(request *http.Request, wanted func([]byte) bool) (code int
 	if err != nil {
 		return 0, nil, err
 	}
-	defer func() { _ = response.Body.Close() }() // all that counts was read, or the error is told
+	defer func() { _ = response.Body.Close() }() // readBody returns the error that counts
 	text, err = readBody(request.Context(), response, c.maxBody, wanted)
 	return response.StatusCode, text, err
 }
 
-// withSecrets fills {token} and {password} into a header's value, for servers that want their key in a header of their own.
+// withSecrets replaces {token} and {password} in a header's value, for servers that expect their key in a header of their own.
 func withSecrets(value string, secrets credentials.Folder) (string, error) {
 	if !HasSecret(value) {
 		return value, nil
 	}
-	token, err1 := secrets.Text("token")
-	password, err2 := secrets.Text("password")
-	if token == "" && strings.Contains(value, "{token}") || password == "" && strings.Contains(value, "{password}") {
-		return "", cmp.Or(err1, err2, errors.New("the credentials for this address lack what it names; check the Secret's keys"))
+	token, tokenErr := secrets.Text("token")
+	password, passwordErr := secrets.Text("password")
+	lacksToken := token == "" && strings.Contains(value, "{token}")
+	lacksPassword := password == "" && strings.Contains(value, "{password}")
+	if lacksToken || lacksPassword {
+		return "", cmp.Or(tokenErr, passwordErr, errors.New("the credentials for this address lack what it names; check the Secret's keys"))
 	}
-	return strings.NewReplacer("{token}", token, "{password}", password).Replace(value), errors.Join(err1, err2)
+	return strings.NewReplacer("{token}", token, "{password}", password).Replace(value), errors.Join(tokenErr, passwordErr)
 }
 
-// SendsCredentials says whether a request to the URL shows a login or a token.
+// SendsCredentials reports whether a request to the URL would carry a login or a token. If it cannot find out, it returns true.
 func (c *Client) SendsCredentials(address string) bool {
 	u, err := url.Parse(address)
+	if err != nil {
+		return true
+	}
 	sent := &http.Request{Header: http.Header{}}
-	return err != nil || Identify(sent, c.secrets.To(Address(u))) != nil || len(sent.Header) > 0 ||
-		slices.ContainsFunc(slices.Collect(maps.Values(c.headers)), HasSecret)
+	if err := SetAuthorization(sent, c.secrets.To(Address(u))); err != nil {
+		return true
+	}
+	return len(sent.Header) > 0 || slices.ContainsFunc(slices.Collect(maps.Values(c.headers)), HasSecret)
 }
 
-// HasSecret says whether a header's value has a placeholder for a credential.
+// HasSecret reports whether a header's value has a placeholder for a credential.
 func HasSecret(value string) bool {
 	return strings.Contains(value, "{token}") || strings.Contains(value, "{password}")
 }
 
-// late is context.DeadlineExceeded in plain words.
-type late struct{}
+// timeoutError is context.DeadlineExceeded in plain words.
+type timeoutError struct{}
 
-func (late) Error() string { return "no answer within the time limit" }
+func (timeoutError) Error() string { return "no answer within the time limit" }
 
-func (late) Unwrap() error { return context.DeadlineExceeded }
+func (timeoutError) Unwrap() error { return context.DeadlineExceeded }
 
-// Failed names a GET request in its error, once.
+// Failed prefixes an error with GET and the address, in place of net/http's own prefix. It returns nil for nil.
 func Failed(address string, err error) error { return FailedWith(http.MethodGet, address, err) }
 
 // FailedWith is Failed for any method.
@@ -277,14 +291,15 @@ func FailedWith(method, address string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, context.DeadlineExceeded):
-		err = late{}
+		err = timeoutError{}
 	}
 	return fmt.Errorf("%s %.300s: %w", method, address, err)
 }
 
-// Address is the HOST:PORT that net/http dials for a URL.
+// Address returns the HOST:PORT that net/http dials for a URL.
 func Address(u *url.URL) string {
-	host, port := u.Hostname(), "80"
+	host := u.Hostname()
+	port := "80"
 	if u.Scheme == "https" {
 		port = "443"
 	}
@@ -294,17 +309,17 @@ func Address(u *url.URL) string {
 	return net.JoinHostPort(host, cmp.Or(u.Port(), port))
 }
 
-// Identify adds the folder's login or token to a request.
-func Identify(r *http.Request, secrets credentials.Folder) error {
-	user, password, err1 := secrets.Login("")
-	token, err2 := secrets.Text("token")
+// SetAuthorization adds the folder's login or token to a request.
+func SetAuthorization(r *http.Request, secrets credentials.Folder) error {
+	user, password, loginErr := secrets.Login("")
+	token, tokenErr := secrets.Text("token")
 	switch {
 	case user != "":
 		r.SetBasicAuth(user, password)
 	case token != "":
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
-	return errors.Join(err1, err2)
+	return errors.Join(loginErr, tokenErr)
 }
 
 // Close frees the connections that are not in use.

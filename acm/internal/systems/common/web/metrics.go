@@ -14,53 +14,59 @@ import (
 const (
 	// maxLabels bounds one series. The parser compares each label with each.
 	maxLabels = 128
-	// What the parser makes of a line and of each label in it. For each label it also makes a map of those before.
-	costOfSeries, costOfLabel, costOfPair = 256, 128, 16
+	// The memory, in bytes, that the parser takes for a line and for each label in it. For each label it also builds a map of the
+	// labels before it, which costs costOfPair for each of those.
+	costOfSeries = 256
+	costOfLabel  = 128
+	costOfPair   = 16
 )
 
-// Metrics reads a page in Prometheus' text format. Wanted sees the beginning of each line; the other lines become empty, so that a
-// parser's errors name the right line. Only wanted lines count for the collection's allowance. A nil wanted keeps all.
+// Metrics reads a page in Prometheus' text format. wanted gets the beginning of each line. The lines that it rejects become empty, so
+// that a parser's errors name the right line. Only wanted lines count for the collection's allowance. A nil wanted keeps all lines.
 func (c *Client) Metrics(ctx context.Context, url string, wanted func(beginning []byte) bool) ([]byte, error) {
-	request, err := c.request(ctx, url, "text/plain")
+	request, err := c.newRequest(ctx, url, "text/plain")
 	if err != nil {
 		return nil, err
 	}
-	text, err := c.do(request, wanted)
+	text, err := c.fetchBody(request, wanted)
 	if err != nil {
 		return nil, err
 	}
-	return text, affordMetrics(ctx, text)
+	return text, spendOnMetrics(ctx, text)
 }
 
-// lines reads only the wanted lines, and the ends of all others.
-type lines struct {
+// lineFilter is a reader that returns the wanted lines, and only the newline of each other line.
+type lineFilter struct {
 	from   *bufio.Reader
 	wanted func([]byte) bool
-	// within says that the present line is longer than the buffer, and keep that it is wanted.
-	within, keep bool
-	pending      []byte
-	failed       error
+	// inLongLine is true while the current line continues beyond the buffer.
+	inLongLine bool
+	// keep is true if the current line is wanted.
+	keep    bool
+	pending []byte
+	failed  error
 }
 
-// filtered keeps all of an answer that says no.
-func filtered(from io.Reader, status int, wanted func([]byte) bool) io.Reader {
+// filterLines returns a reader of the wanted lines. The body of an HTTP error is not filtered.
+func filterLines(from io.Reader, status int, wanted func([]byte) bool) io.Reader {
 	if wanted == nil || status != http.StatusOK {
 		return from
 	}
-	return &lines{from: bufio.NewReader(from), wanted: wanted}
+	return &lineFilter{from: bufio.NewReader(from), wanted: wanted}
 }
 
-// Read gives what is kept.
-func (l *lines) Read(into []byte) (int, error) {
+// Read returns the next bytes of the filtered text.
+func (l *lineFilter) Read(into []byte) (int, error) {
 	for len(l.pending) == 0 {
 		if l.failed != nil {
 			return 0, l.failed
 		}
 		part, err := l.from.ReadSlice('\n')
-		if !l.within {
+		if !l.inLongLine {
 			l.keep = l.wanted(part)
 		}
-		if l.within = errors.Is(err, bufio.ErrBufferFull); !l.within {
+		l.inLongLine = errors.Is(err, bufio.ErrBufferFull)
+		if !l.inLongLine {
 			l.failed = err
 		}
 		switch {
@@ -75,13 +81,18 @@ func (l *lines) Read(into []byte) (int, error) {
 	return n, nil
 }
 
-// affordMetrics spends what the series will take once they are parsed.
-func affordMetrics(ctx context.Context, text []byte) error {
-	cost, labels, quoted := 0, 0, false
+// spendOnMetrics charges the collection's memory allowance for parsing the series, and rejects a series with more than maxLabels labels.
+func spendOnMetrics(ctx context.Context, text []byte) error {
+	cost := 0
+	labels := 0
+	quoted := false
 	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
+		c := text[i]
+		switch {
 		case c == '\n':
-			if labels, quoted = 0, false; i > 0 && text[i-1] != '\n' {
+			labels = 0
+			quoted = false
+			if i > 0 && text[i-1] != '\n' {
 				cost += costOfSeries
 			}
 		case c == '"':
@@ -89,7 +100,9 @@ func affordMetrics(ctx context.Context, text []byte) error {
 		case quoted && c == '\\' && i+1 < len(text) && text[i+1] != '\n':
 			i++
 		case !quoted && c == '=':
-			if cost, labels = cost+costOfLabel+labels*costOfPair, labels+1; labels > maxLabels {
+			cost += costOfLabel + labels*costOfPair
+			labels++
+			if labels > maxLabels {
 				return fmt.Errorf("answers with a series of more than %d labels", maxLabels)
 			}
 		}

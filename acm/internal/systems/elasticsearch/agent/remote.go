@@ -15,7 +15,7 @@ func Act(ctx context.Context, r agent.Remote, o agent.Sidecar, addresses []strin
 	n := &node{Options: Options{Sidecar: o}, web: web.New(o.Secrets, o.Namespace)}
 	defer n.web.Close()
 	if !r.Undo || !slices.Contains(actions, r.Need.Action) {
-		err := r.Do(ctx, o, agent.Actions{actions[0]: n.exclude})
+		err := r.RunAction(ctx, o, agent.Actions{actions[0]: n.exclude})
 		if errors.As(err, new(agent.Waiting)) { // it is excluded already
 			return nil
 		}

@@ -14,7 +14,7 @@ import (
 func Act(ctx context.Context, r agent.Remote, pods map[string]string) error {
 	switch {
 	case r.Undo || r.Need.Action != transferLeader && r.Need.Action != removeMember:
-		return r.Unknown()
+		return r.UnknownAction()
 	case len(pods) == 0:
 		return errors.New("no pod runs")
 	}

@@ -79,7 +79,7 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 	log := agent.NewLog(o.Log)
 	report := o.recover(ctx)
 	report.Pod = o.Pod
-	log.Say("position", "recovered how far the data is", "position", report.Position, "trouble", report.LastError)
+	log.InfoIfChanged("position", "recovered how far the data is", "position", report.Position, "trouble", report.LastError)
 	stop, err := o.tell(report)
 	if err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 		if first := joiners.waitsFor(o.Pod, peers, o.Clock.Now()); len(first) > 0 {
 			do, why = wait, "a member runs, and others join it before this one: "+strings.Join(first, ", ")
 		}
-		log.Say("next", "decided", "next", string(do), "why", why)
+		log.InfoIfChanged("next", "decided", "next", string(do), "why", why)
 		switch {
 		case do == join:
 			return o.joining(report.Position, peers), nil
@@ -109,7 +109,7 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 		case o.Clock.Since(alone) >= askAfter:
 			alone = o.Clock.Now()
 			if err := o.Evict(ctx); err != nil {
-				log.Say("asking", "cannot ask to begin the cluster", "error", err.Error())
+				log.InfoIfChanged("asking", "cannot ask to begin the cluster", "error", err.Error())
 			}
 		}
 		select {

@@ -25,7 +25,7 @@ func Run(ctx context.Context, o agent.Sidecar) {
 func Act(ctx context.Context, r agent.Remote, o agent.Sidecar) error {
 	client := web.New(o.Secrets, o.Namespace)
 	defer client.Close()
-	return r.Do(ctx, o, actions(client, o))
+	return r.RunAction(ctx, o, actions(client, o))
 }
 
 func actions(client *web.Client, o agent.Sidecar) agent.Actions {

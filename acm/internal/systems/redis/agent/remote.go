@@ -17,11 +17,11 @@ func optionsOf(r agent.Remote, s agent.Sidecar, servers []string) Options {
 // ActWithSentinels moves the master from the ACM.
 func ActWithSentinels(ctx context.Context, r agent.Remote, s agent.Sidecar, servers, sentinels []string) error {
 	transfer := func(ctx context.Context) (string, error) { return handOver(ctx, optionsOf(r, s, servers), sentinels) }
-	return r.Do(ctx, s, agent.Actions{agent.TransferLeader: transfer})
+	return r.RunAction(ctx, s, agent.Actions{agent.TransferLeader: transfer})
 }
 
 // ActInCluster does from the ACM what the needs ask for. Joining stays with the agent, or with the chart's own script.
 func ActInCluster(ctx context.Context, r agent.Remote, s agent.Sidecar, servers []string) error {
 	a := &clusterAgent{o: ClusterOptions{Options: optionsOf(r, s, servers)}}
-	return r.Do(ctx, s, agent.Actions{agent.TransferLeader: a.handOver, agent.RemoveMember: a.leave})
+	return r.RunAction(ctx, s, agent.Actions{agent.TransferLeader: a.handOver, agent.RemoveMember: a.leave})
 }

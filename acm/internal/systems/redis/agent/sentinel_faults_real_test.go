@@ -83,7 +83,7 @@ func (p *pods) act() error {
 		Pods: facts.NewStore(nil).Apply(facts.Changes{Pods: rows}).Pods(),
 	}
 	return r.Run(p.t.Context(), func(ctx context.Context, r agent.Remote) error {
-		return ActWithSentinels(ctx, r, r.Beside("", 6380), r.Addresses("", 6380), r.Addresses("", 26380))
+		return ActWithSentinels(ctx, r, r.SubjectSidecar("", 6380), r.Addresses("", 6380), r.Addresses("", 26380))
 	})
 }
 

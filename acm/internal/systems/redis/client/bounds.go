@@ -147,5 +147,5 @@ func textOf(ctx context.Context, command *goredis.StringCmd) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return reply, bound.Text(ctx, reply)
+	return reply, bound.SpendOnText(ctx, reply)
 }

@@ -44,7 +44,7 @@ func (s Secrets) client(address, prefix string) *Client {
 		ReadTimeout: ask.MaxTimeout, // the library's default would end a longer timeout_seconds early
 		Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if command := hook.command.Load(); command != nil {
-				ctx = ask.Dialing(ctx, *command)
+				ctx = ask.WithDialTrace(ctx, *command)
 			}
 			conn, err := s.Dial(ctx, network, address, s.Namespace)
 			if err != nil {

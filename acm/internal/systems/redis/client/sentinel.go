@@ -79,7 +79,7 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 		return nil, fmt.Errorf("the Sentinel watches %d masters and none is called %s", len(masters), name)
 	}
 	m := masters[i]
-	if err := bound.Text(ctx, m["flags"]); err != nil {
+	if err := bound.SpendOnText(ctx, m["flags"]); err != nil {
 		return nil, err
 	}
 	w.Name, w.Flags = m["name"], strings.Split(m["flags"], ",")

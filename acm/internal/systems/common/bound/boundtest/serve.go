@@ -15,7 +15,7 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// Talk is a server's side of one connection. Its error only says that the client has hung up.
+// Talk is a server's side of one connection. An error only means that the connection has ended.
 type Talk func(net.Conn) error
 
 // Serve returns the address of a server that ends with the test. A connection stays open until the client closes it.
@@ -42,7 +42,7 @@ func Serve(t *testing.T, talk Talk) string {
 	return listener.Addr().String()
 }
 
-// Steps does one after the other.
+// Steps returns a Talk that runs the steps in order, until one fails.
 func Steps(steps ...Talk) Talk {
 	return func(conn net.Conn) error {
 		for _, step := range steps {
@@ -72,10 +72,10 @@ func Says(text string) Talk {
 	}
 }
 
-// Answers sends the text once it is asked.
+// Answers waits for a request, and then sends the text.
 func Answers(text string) Talk { return Steps(Hear, Says(text)) }
 
-// Forever repeats.
+// Forever repeats the step until it fails.
 func Forever(step Talk) Talk {
 	return func(conn net.Conn) error {
 		for {
@@ -104,20 +104,20 @@ func GRPC(headers map[string]string, body func(method string, to io.Writer) erro
 	}
 }
 
-// Message is one of gRPC, not compressed.
+// Message frames an encoded message for gRPC, without compression.
 func Message(encoded []byte) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(encoded))), encoded...)
 }
 
-// Packet is one of MySQL.
+// Packet frames a body as a MySQL packet.
 func Packet(sequence int, body string) string {
 	return string(binary.LittleEndian.AppendUint32(nil, uint32(len(body)|sequence&0xff<<24))) + body
 }
 
-// OK is the body of MySQL's packet that tells of success.
+// OK is the body of MySQL's OK packet.
 const OK = "\x00\x00\x00\x02\x00\x00\x00"
 
-// MySQL greets, begins TLS unless secure is nil, and hears the login. Then it is up to the talk to accept it.
+// MySQL sends the greeting, begins TLS unless secure is nil, and reads the login. It then runs then, which may accept the login.
 func MySQL(secure *tls.Config, then Talk) Talk {
 	// The capabilities are CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_SSL, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH.
 	const greeting = "\x0a8.4.0\x00\x01\x00\x00\x0012345678\x00\x01\x8a\xff\x02\x00\x08\x00\x15" +
@@ -134,14 +134,14 @@ func MySQL(secure *tls.Config, then Talk) Talk {
 	})
 }
 
-// Requests answers each request that begins with four bytes of length, of which rest says how many follow.
-func Requests(rest func(length []byte) uint32, reply func(request []byte) []byte) Talk {
+// Requests answers each request that begins with four bytes of length. bodyLength decodes them to the number of bytes that follow.
+func Requests(bodyLength func(length []byte) uint32, reply func(request []byte) []byte) Talk {
 	return Forever(func(conn net.Conn) error {
 		length := make([]byte, 4)
 		if _, err := io.ReadFull(conn, length); err != nil {
 			return err
 		}
-		request := make([]byte, rest(length))
+		request := make([]byte, bodyLength(length))
 		if _, err := io.ReadFull(conn, request); err != nil {
 			return err
 		}
@@ -150,7 +150,7 @@ func Requests(rest func(length []byte) uint32, reply func(request []byte) []byte
 	})
 }
 
-// PostgreSQL is a message of that server.
+// PostgreSQL frames a body as a PostgreSQL message of the given type.
 func PostgreSQL(kind byte, body string) string {
 	return string(binary.BigEndian.AppendUint32([]byte{kind}, uint32(4+len(body)))) + body
 }

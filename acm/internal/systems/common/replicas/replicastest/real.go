@@ -19,7 +19,7 @@ const Password = `it's a "secret"`
 // Real is a system's servers. Those with the indices 1 and 2 follow 0, and 3 is the primary of another cluster.
 type Real[T any] struct {
 	*ct.Cluster
-	// LoggedIn makes a collector for the folder of --secrets.
+	// LoggedIn returns a Replay whose collector uses the given directory as --secrets.
 	LoggedIn func(secrets string) ct.Replay[T]
 	User     string
 	// Up runs once for each server, when it first answers. It may be nil.
@@ -28,8 +28,8 @@ type Real[T any] struct {
 	Write func()
 	// Synchronous makes writes wait for one replica, or not.
 	Synchronous func(on bool)
-	// Hold keeps replica 2 from catching up, and Delay makes it lag on purpose. Delay may be nil.
-	Hold, Delay func(on bool)
+	// Stall keeps replica 2 from catching up, and Delay makes it lag on purpose. Delay may be nil.
+	Stall, Delay func(on bool)
 }
 
 // Run goes through the questions of docs/contributing/adding-a-system.md, and leaves no server running.
@@ -45,10 +45,10 @@ func (r Real[T]) Run(t *testing.T) {
 		recorder.Keep(t, name)
 	}
 
-	r.start(0)
+	r.startAndAwait(0)
 	keep("single", r.Pods(0))
 	r.refusesAWrongPassword(t)
-	r.start(1, 2)
+	r.startAndAwait(1, 2)
 	r.Write()
 	keep("steady", all)
 
@@ -56,10 +56,10 @@ func (r Real[T]) Run(t *testing.T) {
 	keep("synchronous", all)
 	r.Synchronous(false)
 
-	r.Hold(true)
+	r.Stall(true)
 	r.Write()
 	keep("on_its_way", all)
-	r.Hold(false)
+	r.Stall(false)
 	r.Until("a replica that has arrived", all, steady)
 
 	if r.Delay != nil {
@@ -73,11 +73,11 @@ func (r Real[T]) Run(t *testing.T) {
 		r.Until("no delay", all, func(f *facts.Facts) bool { return steady(f) && len(inSync(f)) == 3 })
 	}
 
-	r.start(3)
+	r.startAndAwait(3)
 	keep("two_clusters", r.Pods(0, 1, 2, 3))
 	r.Stop(3)
 
-	// To these, db-2 and db-0 are members without a pod.
+	// The collector of partial has no pod for db-2, and that of headless none for db-0.
 	partial, headless := *r.Cluster, *r.Cluster
 	partial.Collector, headless.Collector = replay.Recorder(t), replay.Recorder(t)
 	f := partial.Until("a replica without a pod", r.Pods(0, 1), steady)
@@ -97,7 +97,7 @@ func (r Real[T]) Run(t *testing.T) {
 	r.Stop(2, 1, 0)
 }
 
-func (r Real[T]) start(indices ...int) {
+func (r Real[T]) startAndAwait(indices ...int) {
 	r.Start(indices...)
 	for _, i := range indices {
 		r.Until("an answer", r.Pods(i), func(f *facts.Facts) bool { return ct.Is(f.Members[r.Pod(i)].Healthy) })

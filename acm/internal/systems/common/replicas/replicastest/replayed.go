@@ -12,22 +12,22 @@ import (
 	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
 )
 
-// situations say by which facts each recorded case is known.
+// situations has, for each recorded case, the condition that its facts must meet.
 var situations = map[string]func(*facts.Facts) bool{
-	"single": func(f *facts.Facts) bool { return len(f.Members) == 1 && copies(f, "db-0") },
+	"single": func(f *facts.Facts) bool { return len(f.Members) == 1 && hasCopies(f, "db-0") },
 	"steady": func(f *facts.Facts) bool {
-		return len(f.Members) == 3 && copies(f, "db-0", "db-1", "db-2") && ct.Voters(f) == 0 && ct.Raw(f, "needed") == 0.0
+		return len(f.Members) == 3 && hasCopies(f, "db-0", "db-1", "db-2") && ct.Voters(f) == 0 && ct.Raw(f, "needed") == 0.0
 	},
 	"synchronous": func(f *facts.Facts) bool {
 		acknowledging, _ := ct.Raw(f, "acknowledging").([]any)
 		return ct.Raw(f, "needed") == 1.0 && ct.Raw(f, "falls_back") == false && slices.Equal(acknowledging, []any{"db-1", "db-2"})
 	},
 	"on_its_way": func(f *facts.Facts) bool {
-		return len(f.Members) == 3 && copies(f, "db-0", "db-1") && ct.Healthy(f) == 3 && ct.CaughtUp(f) == 2
+		return len(f.Members) == 3 && hasCopies(f, "db-0", "db-1") && ct.Healthy(f) == 3 && ct.CaughtUp(f) == 2
 	},
 	"delayed": func(f *facts.Facts) bool {
 		lag := f.Members["db-2"].Lag
-		return copies(f, "db-0", "db-1") && ct.CaughtUp(f) == 3 && lag != nil && *lag > 1<<20
+		return hasCopies(f, "db-0", "db-1") && ct.CaughtUp(f) == 3 && lag != nil && *lag > 1<<20
 	},
 	"two_clusters": func(f *facts.Facts) bool {
 		return ct.Leader(f) == "" && slices.Equal(ct.Raw(f, "primaries").([]any), []any{"db-0", "db-3"})
@@ -38,7 +38,8 @@ var situations = map[string]func(*facts.Facts) bool{
 	},
 }
 
-func copies(f *facts.Facts, rows ...string) bool {
+// hasCopies reports whether db-0 leads, and exactly these rows are in sync.
+func hasCopies(f *facts.Facts, rows ...string) bool {
 	return ct.Leader(f) == "db-0" && slices.Equal(inSync(f), rows)
 }
 
@@ -49,7 +50,7 @@ func inSync(f *facts.Facts) []string {
 	return f.Shards["data"].InSync
 }
 
-// Replayed checks the facts of each recorded case, but for those that the system does not have.
+// Replayed checks the facts of each recorded case, except for the cases in without, which the system does not have.
 func Replayed[T any](t *testing.T, replay ct.Replay[T], without ...string) {
 	for _, name := range slices.Sorted(maps.Keys(situations)) {
 		if !slices.Contains(without, name) {
