@@ -14,22 +14,22 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// cluster is what all answers together say.
+// cluster combines the answers of one collection.
 type cluster struct {
 	answers map[string]ask.Answer[node]
-	// nodes by pod: as they say, or as they last said.
+	// nodes has each pod's node, from this collection or else from the pod's last answer.
 	nodes map[string]*node
 	podOf map[string]string
 	// master is the pod of the master; empty when there is none.
 	master string
-	// state is the master's answer. It is nil when there is none; noState says why.
-	state   *state
-	noState string
+	// state is the master's answer. If it is nil, whyNoState has the reason.
+	state      *state
+	whyNoState string
 }
 
-// newCluster brings known up to date.
+// newCluster combines the answers and finds the master. It updates known, the last node of each pod.
 func newCluster(answers map[string]ask.Answer[node], known map[string]*node) *cluster {
-	k := &cluster{answers: answers, nodes: known, podOf: map[string]string{}, noState: "there is no master to ask"}
+	k := &cluster{answers: answers, nodes: known, podOf: map[string]string{}, whyNoState: "there is no master to ask"}
 	for n, pod := range match.ByAnswer(known, answers, func(a ask.Answer[node]) *node { return a.Value }) {
 		if k.podOf[n.id] == "" || answers[pod].Value != nil {
 			k.podOf[n.id] = pod
@@ -37,14 +37,14 @@ func newCluster(answers map[string]ask.Answer[node], known map[string]*node) *cl
 	}
 	if match.HasSeveralClusters(ask.Values(answers), func(n *node) string { return n.cluster }) {
 		match.DropAnswers(answers)
-		k.noState = match.SeveralClusters
+		k.whyNoState = match.SeveralClusters
 	}
-	k.elect()
+	k.findMaster()
 	return k
 }
 
-// elect finds the master: it names itself, and more nodes name it than any other, which may be silent.
-func (k *cluster) elect() {
+// findMaster sets k.master to the pod whose node names itself as master, if more nodes name it than any other node, answering or not.
+func (k *cluster) findMaster() {
 	named := map[string]int{}
 	for _, a := range k.answers {
 		if a.Value != nil && a.Value.master != "" {
@@ -52,19 +52,24 @@ func (k *cluster) elect() {
 		}
 	}
 	for pod, a := range k.answers {
-		if a.Value != nil && a.Value.master == a.Value.id && election.Wins(a.Value.id, named) {
+		n := a.Value
+		if n != nil && n.master == n.id && election.Wins(n.id, named) {
 			k.master = pod
 		}
 	}
 }
 
-// podAt names a node by its pod. A node without a known pod keeps its own name, which is its pod's name by default.
-func (k *cluster) podAt(id string) string { return cmp.Or(k.podOf[id], k.state.Nodes[id].Name, id) }
+// podOrNodeName returns the pod of the node with the ID. Without a known pod it returns the node's name, which is its pod's name
+// by default, or else the ID.
+func (k *cluster) podOrNodeName(id string) string {
+	return cmp.Or(k.podOf[id], k.state.Nodes[id].Name, id)
+}
 
-func (k *cluster) facts() *facts.Facts {
+// buildFacts returns all facts except the election.
+func (k *cluster) buildFacts() *facts.Facts {
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}}
 	for pod, a := range k.answers {
-		f.Members[pod] = k.member(pod, a)
+		f.Members[pod] = k.buildMember(pod, a)
 	}
 	nodes := map[string]any{}
 	for pod, n := range k.nodes {
@@ -72,17 +77,20 @@ func (k *cluster) facts() *facts.Facts {
 	}
 	raw := map[string]any{"nodes": nodes}
 	if k.state != nil {
-		f.Shards = k.shards()
-		raw["health"], raw["excluded"] = k.state.health, k.excluded()
-		k.vote(f.Members)
+		f.Shards = k.buildShards()
+		raw["health"] = k.state.health
+		raw["excluded"] = k.excludedPods()
+		k.applyVotingConfig(f.Members)
 		raw["spares"], raw["absent_voters"] = k.sparesAndAbsent(f.Members)
-		raw["successors"], raw["voting_exclusions"] = k.successors(), k.state.voting.excludedNames()
+		raw["successors"] = k.possibleMasters()
+		raw["voting_exclusions"] = k.state.voting.excludedNames()
 	}
 	f.Raw = raw
 	return f
 }
 
-func (k *cluster) member(pod string, a ask.Answer[node]) *facts.Member {
+// buildMember returns the member of one pod. Its vote follows from its roles, until applyVotingConfig corrects it.
+func (k *cluster) buildMember(pod string, a ask.Answer[node]) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
 	n := k.nodes[pod]
 	switch {
@@ -90,26 +98,31 @@ func (k *cluster) member(pod string, a ask.Answer[node]) *facts.Member {
 		why := "the pod's node has never answered: " + cmp.Or(a.Refused, a.Failure)
 		m.SetUnknown(why, "role", "voter")
 	case pod == k.master:
-		m.Role, m.Voter = facts.RoleLeader, new(true)
-	case n.eligible():
-		m.Role, m.Voter = facts.RoleFollower, new(true)
+		m.Role = facts.RoleLeader
+		m.Voter = new(true)
+	case n.isMasterEligible():
+		m.Role = facts.RoleFollower
+		m.Voter = new(true)
 	default:
-		m.Role, m.Voter = facts.RoleObserver, new(false)
+		m.Role = facts.RoleObserver
+		m.Voter = new(false)
 	}
 	switch {
 	case a.Value == nil:
 		a.Unanswered(m)
 	case k.state == nil:
-		m.Healthy, m.Unknown["caught_up"] = new(true), k.noState
+		m.Healthy = new(true)
+		m.Unknown["caught_up"] = k.whyNoState
 	default:
 		_, joined := k.state.Nodes[a.Value.id]
-		// A master that was cut off lists those that have given it up for a while.
-		m.Healthy, m.CaughtUp = new(true), new(joined && a.Value.master == k.nodes[k.master].id)
+		m.Healthy = new(true)
+		// For a while, a master that was cut off still lists the nodes that no longer follow it.
+		m.CaughtUp = new(joined && a.Value.master == k.nodes[k.master].id)
 	}
 	switch {
 	case k.state == nil:
-		m.Unknown["shards"] = k.noState
-	case n == nil && k.withoutPod():
+		m.Unknown["shards"] = k.whyNoState
+	case n == nil && k.hasNodeWithoutPod():
 		m.Unknown["shards"] = "not known which node runs here, and there is one without a pod"
 	case n != nil && n.cluster != "" && n.cluster != k.nodes[k.master].cluster:
 		m.Unknown["shards"] = "its node was last seen in another cluster"
@@ -117,39 +130,43 @@ func (k *cluster) member(pod string, a ask.Answer[node]) *facts.Member {
 	return m
 }
 
-// withoutPod says whether some node has no known pod. That node may run in any pod that has never answered.
-func (k *cluster) withoutPod() bool {
+// hasNodeWithoutPod reports whether some node has no known pod. That node may run in any pod that has never answered.
+func (k *cluster) hasNodeWithoutPod() bool {
 	for id := range k.state.Nodes {
-		if _, isPod := k.answers[k.podAt(id)]; !isPod {
+		if _, isPod := k.answers[k.podOrNodeName(id)]; !isPod {
 			return true
 		}
 	}
 	return false
 }
 
-func (k *cluster) shards() map[string]*facts.Shard {
-	shards, takers := map[string]*facts.Shard{}, k.takers()
+// buildShards returns the shards of the master's routing table, named INDEX[NUMBER].
+func (k *cluster) buildShards() map[string]*facts.Shard {
+	shards := map[string]*facts.Shard{}
+	dataPods := k.countDataPods()
 	for index, in := range k.state.Routing.Indices {
 		for number, copies := range in.Shards {
-			shards[fmt.Sprintf("%s[%s]", index, number)] = k.shard(copies, takers)
+			shards[fmt.Sprintf("%s[%s]", index, number)] = k.buildShard(copies, dataPods)
 		}
 	}
 	return shards
 }
 
-func (k *cluster) shard(copies []shardCopy, takers int) *facts.Shard {
+// buildShard returns the shard with these copies. Unassigned copies count as replicas if no copy is in sync. They also count
+// if only one is, and either another pod could take a copy or a copy has lost its node.
+func (k *cluster) buildShard(copies []shardCopy, dataPods int) *facts.Shard {
 	s := &facts.Shard{Replicas: []string{}, InSync: []string{}, MinInSync: 1}
-	var nowhere []string
+	var unassigned []string
 	for _, c := range copies {
 		if c.Node == "" {
-			nowhere = append(nowhere, fmt.Sprintf("unassigned-%d", len(nowhere)+1))
+			unassigned = append(unassigned, fmt.Sprintf("unassigned-%d", len(unassigned)+1))
 			continue
 		}
-		pod := k.podAt(c.Node)
+		pod := k.podOrNodeName(c.Node)
 		s.Replicas = append(s.Replicas, pod)
 		// A move goes on when its target is excluded, and ends with the source's copy deleted.
 		if c.State == "RELOCATING" && c.Target != "" {
-			s.Replicas = append(s.Replicas, k.podAt(c.Target))
+			s.Replicas = append(s.Replicas, k.podOrNodeName(c.Target))
 		}
 		// A copy that is moved serves until the move is done.
 		if c.State == "STARTED" || c.State == "RELOCATING" {
@@ -159,32 +176,36 @@ func (k *cluster) shard(copies []shardCopy, takers int) *facts.Shard {
 			}
 		}
 	}
-	// The master forgets a node that has left. If that node has no pod, only its copies tell of it.
-	if len(s.InSync) == 0 || len(s.InSync) == 1 && (takers > 1 || slices.ContainsFunc(copies, shardCopy.lost)) {
-		s.Replicas = append(s.Replicas, nowhere...)
+	// The master forgets a node that has left. If that node has no pod, its unassigned copies are the only trace of it.
+	lacksSecondCopy := len(s.InSync) == 1 && (dataPods > 1 || slices.ContainsFunc(copies, shardCopy.lostItsNode))
+	if len(s.InSync) == 0 || lacksSecondCopy {
+		s.Replicas = append(s.Replicas, unassigned...)
 	}
 	return s
 }
 
-// takers counts the pods that may hold data, including pods whose roles are unknown.
-func (k *cluster) takers() int {
+// countDataPods counts the pods that may hold data, including pods whose roles are unknown.
+func (k *cluster) countDataPods() int {
+	isDataRole := func(role string) bool { return strings.HasPrefix(role, "data") }
 	count := 0
 	for pod := range k.answers {
-		if n := k.nodes[pod]; n == nil || slices.ContainsFunc(n.roles, func(role string) bool { return strings.HasPrefix(role, "data") }) {
+		n := k.nodes[pod]
+		if n == nil || slices.ContainsFunc(n.roles, isDataRole) {
 			count++
 		}
 	}
 	return count
 }
 
-// excluded are the pods that the master keeps free of shards.
-func (k *cluster) excluded() []any {
+// excludedPods returns the pods whose nodes match the allocation filter, and so get no shards.
+func (k *cluster) excludedPods() []any {
 	pods := []any{}
 	for _, pod := range slices.Sorted(maps.Keys(k.nodes)) {
-		if slices.ContainsFunc(k.state.excluded, func(pattern string) bool {
+		matchesNode := func(pattern string) bool {
 			matches, err := path.Match(pattern, k.nodes[pod].name)
 			return err == nil && matches
-		}) {
+		}
+		if slices.ContainsFunc(k.state.excluded, matchesNode) {
 			pods = append(pods, pod)
 		}
 	}

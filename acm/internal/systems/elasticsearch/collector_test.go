@@ -94,7 +94,7 @@ func TestANodeThatHasGivenTheMasterUpIsNotCaughtUp(t *testing.T) {
 	k := newCluster(map[string]ask.Answer[node]{"es-0": {Value: &node{id: "a", master: "a"}}, "es-1": {Value: &node{id: "b"}}}, map[string]*node{})
 	k.state = &state{}
 	require.NoError(t, json.Unmarshal([]byte(`{"nodes": {"a": {"name": "es-0"}, "b": {"name": "es-1"}}}`), k.state))
-	f := k.facts()
+	f := k.buildFacts()
 	require.True(t, *f.Members["es-0"].CaughtUp)
 	require.False(t, *f.Members["es-1"].CaughtUp, "the master lists it still")
 }
@@ -206,8 +206,8 @@ func TestNodesOfTwoClustersAreNotJudgedByOneMaster(t *testing.T) {
 func TestAPortOfItsOwn(t *testing.T) {
 	c := Kind("")(decision.ApplicationRef{}, map[string]any{"port": 9201}).(*Collector)
 	defer c.Close()
-	require.Equal(t, "10.0.0.1:9201", c.address(&facts.Pod{IP: "10.0.0.1"}))
-	require.Equal(t, "10.0.0.1:1", c.address(&facts.Pod{IP: "10.0.0.1", Annotations: map[string]string{portAnnotation: "1"}}))
+	require.Equal(t, "10.0.0.1:9201", c.podAddress(&facts.Pod{IP: "10.0.0.1"}))
+	require.Equal(t, "10.0.0.1:1", c.podAddress(&facts.Pod{IP: "10.0.0.1", Annotations: map[string]string{portAnnotation: "1"}}))
 }
 
 // The bundle's tests evaluate these.

@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/ask"
 )
 
-// voting is who elects the master. A majority of the committed voting configuration does, which need not have all
+// voting is the voting configuration. A majority of the committed configuration elects the master. It need not have all
 // master-eligible nodes: the master keeps its size odd, and leaves out excluded nodes. It does not shrink from three by
 // itself, so it may have nodes that are gone (Elasticsearch's reference, "Voting configurations").
 type voting struct {
@@ -17,12 +17,13 @@ type voting struct {
 	Exclusions []exclusion `json:"voting_config_exclusions"`
 }
 
-// exclusion keeps a node from voting, and from becoming master, until somebody takes it back.
+// exclusion keeps a node from voting, and from becoming master, until it is deleted.
 type exclusion struct {
 	ID   string `json:"node_id"`
 	Name string `json:"node_name"`
 }
 
+// excludedNames returns the names of the nodes that are excluded from voting.
 func (v voting) excludedNames() []any {
 	names := []any{}
 	for _, e := range v.Exclusions {
@@ -34,15 +35,16 @@ func (v voting) excludedNames() []any {
 	return names
 }
 
-// vote replaces the votes that roles suggest by the real ones, and adds the voters that have no pod.
-func (k *cluster) vote(members map[string]*facts.Member) {
+// applyVotingConfig sets each member's vote from the committed voting configuration, in place of the vote that its roles suggest.
+// It adds the voters that have no pod.
+func (k *cluster) applyVotingConfig(members map[string]*facts.Member) {
 	if len(k.state.voting.Committed) == 0 {
 		return
 	}
 	votes := map[string]bool{}
 	var gone []string
 	for _, id := range slices.Sorted(slices.Values(k.state.voting.Committed)) {
-		name := k.podAt(id)
+		name := k.podOrNodeName(id)
 		_, joined := k.state.Nodes[id]
 		switch {
 		case members[name] != nil:
@@ -54,49 +56,52 @@ func (k *cluster) vote(members map[string]*facts.Member) {
 			gone = append(gone, id)
 		}
 	}
-	placed := map[string]bool{}
+	hasJoinedNode := map[string]bool{}
 	for id := range k.state.Nodes {
-		placed[k.podAt(id)] = true
+		hasJoinedNode[k.podOrNodeName(id)] = true
 	}
 	// A pod that has never answered may run a voter that is gone. Its unknown vote counts, so that voter gets no row.
-	standIns := 0
+	unknownPods := 0
 	for name, m := range members {
-		if len(gone) > 0 && k.nodes[name] == nil && !placed[name] {
-			standIns++
+		if len(gone) > 0 && k.nodes[name] == nil && !hasJoinedNode[name] {
+			unknownPods++
 			continue
 		}
 		m.Voter = new(votes[name])
 		delete(m.Unknown, "voter")
 	}
-	for _, id := range gone[min(standIns, len(gone)):] {
+	for _, id := range gone[min(unknownPods, len(gone)):] {
 		members[id] = &facts.Member{Voter: new(true), Healthy: new(false), CaughtUp: new(false), Unknown: map[string]string{"role": "no pod runs this node"}}
 	}
 }
 
-// sparesAndAbsent are the master-eligible members without a vote, and the voters that are down and have no pod.
+// sparesAndAbsent returns the master-eligible members without a vote, and the voters that are down and have no pod.
 func (k *cluster) sparesAndAbsent(members map[string]*facts.Member) (spares, absent []any) {
 	spares, absent = []any{}, []any{}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		m := members[name]
-		if _, isPod := k.answers[name]; !isPod && !*m.Healthy {
+		n := k.nodes[name]
+		_, isPod := k.answers[name]
+		switch {
+		case !isPod && !*m.Healthy:
 			absent = append(absent, name)
-		} else if n := k.nodes[name]; n != nil && n.eligible() && !*m.Voter {
+		case n != nil && n.isMasterEligible() && !*m.Voter:
 			spares = append(spares, name)
 		}
 	}
 	return spares, absent
 }
 
-// successors are the other nodes of the cluster that could be elected. A voting-only node votes and is never the master.
-func (k *cluster) successors() []any {
+// possibleMasters returns the other nodes of the cluster that could be elected. A voting-only node votes and is never the master.
+func (k *cluster) possibleMasters() []any {
 	var names []string
 	for id, listed := range k.state.Nodes {
-		name := k.podAt(id)
+		name := k.podOrNodeName(id)
 		n := k.nodes[name]
 		if n == nil {
 			n = &node{roles: listed.Roles}
 		}
-		eligible := n.eligible() || slices.Contains(k.state.voting.Committed, id)
+		eligible := n.isMasterEligible() || slices.Contains(k.state.voting.Committed, id)
 		excluded := slices.ContainsFunc(k.state.voting.Exclusions, func(e exclusion) bool { return e.ID == id })
 		if eligible && !excluded && !slices.Contains(n.roles, "voting_only") && name != k.master {
 			names = append(names, name)

@@ -15,13 +15,14 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// costOfByte: two bytes are an empty member.
+// costOfByte is the memory that one byte of a reply may take once it is decoded: two bytes are enough for an empty member.
 const costOfByte = 96
 
 var errTooLong = bound.Size(bound.MaxGRPC)
 
-// bounded is a grpc.UnaryClientInterceptor. gRPC checks a declared length before it allocates, and again after decompressing.
-func bounded(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+// limitReplySize is a grpc.UnaryClientInterceptor that rejects a reply of more than bound.MaxGRPC, and charges the collection's memory
+// allowance for any other. gRPC checks a declared length before it allocates, and again after decompressing.
+func limitReplySize(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	err := invoke(ctx, method, request, reply, conn, append(options, grpc.MaxCallRecvMsgSize(bound.MaxGRPC))...)
 	// etcd has the same code for "too many requests".
 	if status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max") {
@@ -33,27 +34,27 @@ func bounded(ctx context.Context, method string, request, reply any, conn *grpc.
 	return memory.AllowanceOf(ctx).Spend(proto.Size(reply.(proto.Message)) * costOfByte)
 }
 
-// maxIntake is how many bytes a connection may bring from one call to the next. HTTP/2 has a client ignore frames of an unknown
+// maxIntake is how many bytes a connection may receive from one call to the next. An HTTP/2 client must ignore frames of an unknown
 // type (RFC 9113, 4.1), so gRPC would read them for ever.
 const maxIntake = 1 << 20
 
-// intake counts those bytes.
+// intake counts the bytes that a connection has received since its last call began.
 type intake struct{ atomic.Int64 }
 
-// call is a grpc.UnaryClientInterceptor.
-func (in *intake) call(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+// resetOnCall is a grpc.UnaryClientInterceptor that resets the count.
+func (in *intake) resetOnCall(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	in.Store(0)
 	return invoke(ctx, method, request, reply, conn, options...)
 }
 
-// metered hides the socket: gRPC would read from that.
-type metered struct {
+// meteredConn counts what it reads. It does not expose the socket, because gRPC would read from that directly.
+type meteredConn struct {
 	net.Conn
 	in *intake
 }
 
 // Read fails past maxIntake, which ends the connection.
-func (m metered) Read(into []byte) (int, error) {
+func (m meteredConn) Read(into []byte) (int, error) {
 	n, err := m.Conn.Read(into)
 	if m.in.Add(int64(n)) > maxIntake {
 		return 0, bound.Size(maxIntake)

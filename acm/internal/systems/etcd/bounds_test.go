@@ -27,7 +27,7 @@ func TestReply(t *testing.T) {
 			encoded, err := proto.Marshal(&pb.StatusResponse{Version: strings.Repeat("x", n-4)})
 			require.NoError(t, err)
 			require.Len(t, encoded, n)
-			conn, err := c.conn(t.Context(), bt.Serve(t, bt.GRPC(nil, func(_ string, to io.Writer) error {
+			conn, err := c.connectionTo(t.Context(), bt.Serve(t, bt.GRPC(nil, func(_ string, to io.Writer) error {
 				_, err := to.Write(bt.Message(encoded))
 				return err
 			})), "")
@@ -41,7 +41,7 @@ func TestReply(t *testing.T) {
 	t.Run("intake", func(t *testing.T) {
 		c := Kind("")(decision.ApplicationRef{}, nil).(*Collector)
 		defer c.Close()
-		conn, err := c.conn(t.Context(), bt.Serve(t, func(to net.Conn) error {
+		conn, err := c.connectionTo(t.Context(), bt.Serve(t, func(to net.Conn) error {
 			const settings, unknownFrame = "\x00\x00\x00\x04\x00\x00\x00\x00\x00", "\x00\x10\x00\xee\x00\x00\x00\x00\x00"
 			// After the frames that it ignores, the client would wait for its answer.
 			_, err := io.WriteString(to, settings+strings.Repeat(unknownFrame+strings.Repeat("x", 4096), 4*maxIntake/4096))
@@ -56,7 +56,7 @@ func TestReply(t *testing.T) {
 		ours, theirs := net.Pipe()
 		defer ours.Close()
 		go func() { _, _ = theirs.Write(make([]byte, maxIntake+1)) }() //nolint:errcheck // the reads tell
-		m := metered{ours, &intake{}}
+		m := meteredConn{ours, &intake{}}
 		_, err = io.ReadFull(m, make([]byte, maxIntake))
 		require.NoError(t, err)
 		_, err = m.Read(make([]byte, 1))

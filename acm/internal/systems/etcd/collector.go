@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,8 +46,8 @@ type Collector struct {
 	election election.Tracker
 }
 
-// Kind makes collectors. What the members want to see is in the folder <dir>/<namespace>/<application>: username and
-// password, ca.crt, tls.crt and tls.key. An empty dir means that they want nothing.
+// Kind returns the constructor of collectors. The credentials are in the folder <dir>/<namespace>/<application>: username and
+// password, ca.crt, tls.crt and tls.key. With an empty dir there are none.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		return &Collector{
@@ -58,7 +57,7 @@ func Kind(dir string) collectorapi.Kind {
 	}
 }
 
-// answer is what one pod's address said.
+// answer is the result of querying one pod.
 type answer struct {
 	pod string
 	// address, status and members are those of a member that answers; members is nil when the list could not be had.
@@ -69,20 +68,23 @@ type answer struct {
 	refused, failure string
 }
 
-// Collect asks every pod that Kubernetes runs, in parallel, and makes facts of the answers. It never
-// fails as a whole: who does not answer is unknown.
+// Collect queries every running pod in parallel, and returns the facts. It never fails as a whole: a member that does not answer is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	answers := map[string]*answer{}
-	for pod, a := range ask.Pods(ctx, s, c.look) {
-		answers[pod] = cmp.Or(a.Value, &answer{refused: a.Refused, failure: a.Failure})
-		answers[pod].pod = pod
+	for pod, a := range ask.Pods(ctx, s, c.queryMember) {
+		result := a.Value
+		if result == nil {
+			result = &answer{refused: a.Refused, failure: a.Failure}
+		}
+		result.pod = pod
+		answers[pod] = result
 	}
-	c.keepOnly(answers)
-	return c.facts(s.Pods(), answers, now), nil
+	c.closeUnanswered(answers)
+	return c.buildFacts(s.Pods(), answers, now), nil
 }
 
-// conn keeps one connection for each address. Calls on it fail at once while nothing listens there.
-func (c *Collector) conn(question context.Context, address, ip string) (*grpc.ClientConn, error) {
+// connectionTo returns the connection to the address, and creates it on first use. Calls on it fail at once while nothing listens there.
+func (c *Collector) connectionTo(requestCtx context.Context, address, ip string) (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if conn := c.conns[address]; conn != nil {
@@ -100,14 +102,14 @@ func (c *Collector) conn(question context.Context, address, ip string) (*grpc.Cl
 	in := &intake{}
 	conn, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(transport),
-		grpc.WithChainUnaryInterceptor((&user{secrets: secrets}).call, bounded, in.call),
+		grpc.WithChainUnaryInterceptor((&authenticator{secrets: secrets}).callWithLogin, limitReplySize, in.resetOnCall),
 		grpc.WithMaxHeaderListSize(bound.MaxGRPC),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			conn, err := (&net.Dialer{}).DialContext(ask.WithDialTrace(ctx, question), "tcp", address)
+			conn, err := (&net.Dialer{}).DialContext(ask.WithDialTrace(ctx, requestCtx), "tcp", address)
 			if err != nil {
 				return nil, err
 			}
-			return metered{conn, in}, nil
+			return meteredConn{conn, in}, nil
 		}))
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", address, err)
@@ -116,8 +118,8 @@ func (c *Collector) conn(question context.Context, address, ip string) (*grpc.Cl
 	return conn, nil
 }
 
-// keepOnly closes the connections that brought no answer, so that the next attempt does not wait for gRPC's back-off.
-func (c *Collector) keepOnly(answers map[string]*answer) {
+// closeUnanswered closes the connections that brought no answer, so that the next attempt does not wait for gRPC's back-off.
+func (c *Collector) closeUnanswered(answers map[string]*answer) {
 	good := map[string]bool{}
 	for _, a := range answers {
 		if a.status != nil {
@@ -133,18 +135,19 @@ func (c *Collector) keepOnly(answers map[string]*answer) {
 }
 
 // Close frees the connections.
-func (c *Collector) Close() { c.keepOnly(nil) }
+func (c *Collector) Close() { c.closeUnanswered(nil) }
 
-// look asks one member for its status, and then for the member list. Two calls at once would each try a wrong password, and
-// a time-out of the second login would hide the refusal of the first.
-func (c *Collector) look(ctx context.Context, p *facts.Pod) (*answer, error) {
+// queryMember asks one member for its status, and then for the member list. The calls are sequential because two calls at once would each
+// try a wrong password, and a time-out of the second login would hide the rejection of the first.
+func (c *Collector) queryMember(ctx context.Context, p *facts.Pod) (*answer, error) {
 	a := &answer{address: ask.Address(p, portAnnotation, c.port)}
-	conn, err := c.conn(ctx, a.address, p.IP)
+	conn, err := c.connectionTo(ctx, a.address, p.IP)
 	if err != nil {
 		return nil, err
 	}
-	if a.status, err = pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}); err != nil {
-		return nil, cause(ctx, err, a.address)
+	a.status, err = pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
+	if err != nil {
+		return nil, classifyError(ctx, err, a.address)
 	}
 	a.members, err = pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: false})
 	if errors.Is(err, errTooLong) { // without a list for any other reason the status still counts
@@ -153,15 +156,16 @@ func (c *Collector) look(ctx context.Context, p *facts.Pod) (*answer, error) {
 	return a, bound.Members(len(a.members.GetMembers()))
 }
 
-// cause tells a closed port and a time-out from other failures. gRPC reports a dial error only as text, so cause dials
-// again.
-func cause(ctx context.Context, err error, address string) error {
+// classifyError converts a gRPC error for a time-out or a closed port to the error that package ask recognizes. gRPC reports a
+// dial error only as text, so classifyError dials again.
+func classifyError(ctx context.Context, err error, address string) error {
 	switch status.Code(err) {
 	case codes.DeadlineExceeded:
 		return context.DeadlineExceeded
 	case codes.Unavailable:
-		if dialing := ask.Listens(ctx, address); ask.IsConnectionRefused(dialing) {
-			return dialing
+		dialErr := ask.Listens(ctx, address)
+		if ask.IsConnectionRefused(dialErr) {
+			return dialErr
 		}
 	}
 	return err

@@ -68,7 +68,7 @@ func TestAWrongPasswordIsTriedOnce(t *testing.T) {
 	c.secrets.Given = &credentials.Given{Items: map[string]string{"username": "root", "password": "wrong"}}
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
-	_, err = c.look(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ConnectStart: func(string, string) { dials.Add(1) }}), &facts.Pod{IP: "127.0.0.1"})
+	_, err = c.queryMember(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ConnectStart: func(string, string) { dials.Add(1) }}), &facts.Pod{IP: "127.0.0.1"})
 	require.ErrorContains(t, err, "authentication failed")
 	require.EqualValues(t, 1, logins.Load())
 	require.EqualValues(t, 1, dials.Load(), "the question learns of gRPC's dial")

@@ -1,13 +1,9 @@
 package etcd
 
-import (
-	"cmp"
+import "assent.dev/assent/acm/internal/model/facts"
 
-	"assent.dev/assent/acm/internal/model/facts"
-)
-
-// observe gives the election as a fact; nil while nobody answers, since then nothing is known.
-func (c *Collector) observe(k *cluster, now float64) *facts.Election {
+// observeElection returns the election, or nil while no voter answers.
+func (c *Collector) observeElection(k *cluster, now float64) *facts.Election {
 	answering, voters := 0, 0
 	for _, a := range k.answers {
 		if a.status != nil && !a.status.GetIsLearner() {
@@ -19,6 +15,8 @@ func (c *Collector) observe(k *cluster, now float64) *facts.Election {
 			voters++
 		}
 	}
-	leader := cmp.Or(k.leader, &answer{})
-	return c.election.ByMajority(leader.pod, int64(leader.status.GetRaftTerm()), answering, voters, now)
+	if k.leader == nil {
+		return c.election.ByMajority("", 0, answering, voters, now)
+	}
+	return c.election.ByMajority(k.leader.pod, int64(k.leader.status.GetRaftTerm()), answering, voters, now)
 }

@@ -16,37 +16,38 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// cluster is what all answers together say.
+// cluster combines the answers of one collection.
 type cluster struct {
 	answers map[string]*answer
-	// leader is the answer of the member that leads; nil when nobody says that it does.
+	// leader is the answer of the member that leads; nil if there is none.
 	leader *answer
-	// registered are the members by id; nil when nobody gave a list.
+	// registered is the member list, by ID; nil if no member returned one.
 	registered map[uint64]*pb.Member
-	// podOf finds the pod of a registered member.
+	// podOf has the pod of each member ID.
 	podOf   map[uint64]string
 	corrupt map[uint64]bool
 }
 
-// facts makes the normal form of the answers.
-func (c *Collector) facts(pods *facts.Table[facts.Pod], answers map[string]*answer, now time.Time) *facts.Facts {
+// buildFacts converts the answers to facts.
+func (c *Collector) buildFacts(pods *facts.Table[facts.Pod], answers map[string]*answer, now time.Time) *facts.Facts {
 	c.dropMixedClusters(answers)
 	k := &cluster{answers: answers, leader: leaderOf(answers), corrupt: corruptIn(answers)}
-	k.register()
-	k.match(c.known, pods)
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: k.raw()}
+	k.chooseMemberList()
+	k.matchPods(c.known, pods)
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: k.rawFacts()}
 	for pod, a := range answers {
-		f.Members[pod] = k.member(a)
+		f.Members[pod] = k.buildMember(a)
 		if c.mixed[pod] && k.registered != nil && k.registered[k.idOf(pod)] == nil {
-			f.Members[pod].Voter, f.Members[pod].Unknown["voter"] = nil, match.OtherCluster
+			f.Members[pod].Voter = nil
+			f.Members[pod].Unknown["voter"] = match.OtherCluster
 		}
 	}
 	for id, m := range k.registered {
-		if k.podOf[id] == "" && !expected(m) {
-			f.Members[k.rowName(id, m)] = absent(m)
+		if k.podOf[id] == "" && !isUnstartedLearner(m) {
+			f.Members[k.rowName(id, m)] = podlessMember(m)
 		}
 	}
-	f.Election = c.observe(k, decision.Unix(now))
+	f.Election = c.observeElection(k, decision.Unix(now))
 	return f
 }
 
@@ -61,14 +62,17 @@ func (c *Collector) dropMixedClusters(answers map[string]*answer) {
 	})
 	answered := map[string]bool{}
 	for pod, a := range answers {
-		if answered[pod] = a.status != nil; several && answered[pod] {
-			a.status, a.members, a.failure = nil, nil, match.SeveralClusters
+		answered[pod] = a.status != nil
+		if several && answered[pod] {
+			a.status = nil
+			a.members = nil
+			a.failure = match.SeveralClusters
 		}
 	}
 	c.mixed.Observe(answered, several)
 }
 
-// leaderOf is the member that says of itself that it leads, at the highest term that anybody knows.
+// leaderOf returns the member that claims to lead at the highest term of all answers, or nil.
 func leaderOf(answers map[string]*answer) *answer {
 	var leader *answer
 	var term uint64
@@ -77,7 +81,7 @@ func leaderOf(answers map[string]*answer) *answer {
 			continue
 		}
 		term = max(term, a.status.RaftTerm)
-		if a.leads() && (leader == nil || a.status.RaftTerm > leader.status.RaftTerm) {
+		if a.claimsToLead() && (leader == nil || a.status.RaftTerm > leader.status.RaftTerm) {
 			leader = a
 		}
 	}
@@ -87,22 +91,28 @@ func leaderOf(answers map[string]*answer) *answer {
 	return leader
 }
 
-func (a *answer) id() uint64 {
+// memberID returns the ID of the member that has answered, or 0 without an answer.
+func (a *answer) memberID() uint64 {
 	if a.status == nil {
 		return 0
 	}
 	return a.status.GetHeader().GetMemberId()
 }
 
-func (a *answer) leads() bool { return a.id() != 0 && a.status.GetLeader() == a.id() }
+func (a *answer) claimsToLead() bool {
+	return a.memberID() != 0 && a.status.GetLeader() == a.memberID()
+}
 
-// register takes the member list of the leader, else of whoever has applied most.
-func (k *cluster) register() {
+// chooseMemberList sets k.registered to the leader's member list, or else to that of the member that has applied most.
+func (k *cluster) chooseMemberList() {
 	source := k.leader
 	if source == nil || source.members == nil {
 		source = nil
 		for _, a := range k.answers {
-			if a.status != nil && a.members != nil && (source == nil || a.status.RaftAppliedIndex > source.status.RaftAppliedIndex) {
+			if a.status == nil || a.members == nil {
+				continue
+			}
+			if source == nil || a.status.RaftAppliedIndex > source.status.RaftAppliedIndex {
 				source = a
 			}
 		}
@@ -116,15 +126,16 @@ func (k *cluster) register() {
 	}
 }
 
-// match finds the pods of the members: by their answers, then by name, then by peer URL.
-func (k *cluster) match(known map[string]uint64, pods *facts.Table[facts.Pod]) {
-	k.podOf = match.ByAnswer(known, k.answers, (*answer).id)
+// matchPods finds the pods of the members: by their answers, then by name, then by peer URL.
+func (k *cluster) matchPods(known map[string]uint64, pods *facts.Table[facts.Pod]) {
+	k.podOf = match.ByAnswer(known, k.answers, (*answer).memberID)
 	// A silent pod whose member was removed may have been announced as a new member.
 	maps.DeleteFunc(k.podOf, func(id uint64, pod string) bool { return k.registered[id] == nil && k.answers[pod].status == nil })
 	match.ByAddress(k.podOf, pods, k.registered, func(id uint64) []string { return []string{k.registered[id].GetName()} })
 	match.ByAddress(k.podOf, pods, k.registered, func(id uint64) []string { return k.registered[id].GetPeerURLs() })
 }
 
+// idOf returns the ID of the pod's member, or 0 if it has none.
 func (k *cluster) idOf(pod string) uint64 {
 	for id, p := range k.podOf {
 		if p == pod {
@@ -146,12 +157,11 @@ func (k *cluster) rowName(id uint64, m *pb.Member) string {
 	return name
 }
 
-// expected says whether the member was only announced: a learner that has never run has no vote and no data, so nobody
-// misses it.
-func expected(m *pb.Member) bool { return m.GetIsLearner() && len(m.GetClientURLs()) == 0 }
+// isUnstartedLearner reports whether the member is a learner that has never run. It has no vote and no data, so it does not count as down.
+func isUnstartedLearner(m *pb.Member) bool { return m.GetIsLearner() && len(m.GetClientURLs()) == 0 }
 
-// absent is a registered member that no pod runs.
-func absent(m *pb.Member) *facts.Member {
+// podlessMember returns the row of a registered member that no pod runs. It counts as down.
+func podlessMember(m *pb.Member) *facts.Member {
 	role := facts.Role("")
 	if m.GetIsLearner() {
 		role = facts.RoleLearner
@@ -162,21 +172,22 @@ func absent(m *pb.Member) *facts.Member {
 	}
 }
 
-// member is the row of one pod.
-func (k *cluster) member(a *answer) *facts.Member {
+// buildMember returns the row of one pod.
+func (k *cluster) buildMember(a *answer) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
-	k.vote(m, a)
+	k.setVoter(m, a)
 	if a.status != nil {
-		k.describe(m, a)
+		k.setStatus(m, a)
 	} else {
 		ask.Answer[answer]{Refused: a.refused, Failure: a.failure}.Unanswered(m, "role", "lag")
 	}
 	return m
 }
 
-// vote settles whether the pod's member votes, by the member list.
-func (k *cluster) vote(m *facts.Member, a *answer) {
-	switch registered := k.registered[k.idOf(a.pod)]; {
+// setVoter sets whether the pod's member votes: by the member list, or without one by the member's own status.
+func (k *cluster) setVoter(m *facts.Member, a *answer) {
+	registered := k.registered[k.idOf(a.pod)]
+	switch {
 	case registered != nil:
 		m.Voter = new(!registered.GetIsLearner())
 	case k.registered != nil:
@@ -188,11 +199,12 @@ func (k *cluster) vote(m *facts.Member, a *answer) {
 	}
 }
 
-func (k *cluster) describe(m *facts.Member, a *answer) {
+// setStatus sets the health, role and lag of a member that has answered.
+func (k *cluster) setStatus(m *facts.Member, a *answer) {
 	// A member that is cut off still answers, and has no lag while nobody writes.
-	follows := k.leader == nil || a.status.GetLeader() == k.leader.id()
-	m.Healthy = new(follows && !k.corrupt[a.id()])
-	if k.corrupt[a.id()] {
+	follows := k.leader == nil || a.status.GetLeader() == k.leader.memberID()
+	m.Healthy = new(follows && !k.corrupt[a.memberID()])
+	if k.corrupt[a.memberID()] {
 		m.DiskError = "etcd has raised the alarm CORRUPT"
 	}
 	switch {
@@ -208,7 +220,8 @@ func (k *cluster) describe(m *facts.Member, a *answer) {
 		return
 	}
 	lag := max(0, float64(k.leader.status.GetRaftIndex())-float64(a.status.GetRaftAppliedIndex()))
-	m.Lag, m.CaughtUp = &lag, new(follows && lag <= maxLag)
+	m.Lag = &lag
+	m.CaughtUp = new(follows && lag <= maxLag)
 }
 
 var corruptPattern = regexp.MustCompile(`memberID:(\d+)\s+alarm:CORRUPT`)
@@ -230,9 +243,9 @@ func corruptIn(answers map[string]*answer) map[uint64]bool {
 	return corrupt
 }
 
-// raw is what the members said, for a bundle's own rules, and the cluster's member list; that is absent while nobody
-// gave one.
-func (k *cluster) raw() map[string]any {
+// rawFacts returns each member's status and the cluster's member list, for a bundle's own rules. The list is absent if no member
+// returned one.
+func (k *cluster) rawFacts() map[string]any {
 	members := map[string]any{}
 	for pod, a := range k.answers {
 		if a.status == nil {
@@ -245,13 +258,13 @@ func (k *cluster) raw() map[string]any {
 	}
 	raw := map[string]any{"members": members}
 	if k.registered != nil {
-		raw["registered"] = k.list()
+		raw["registered"] = k.rawMemberList()
 	}
 	return raw
 }
 
-// list is the member list, sorted by id.
-func (k *cluster) list() []any {
+// rawMemberList returns the member list, sorted by ID.
+func (k *cluster) rawMemberList() []any {
 	list := make([]any, 0, len(k.registered))
 	for _, id := range slices.Sorted(maps.Keys(k.registered)) {
 		m := k.registered[id]

@@ -42,7 +42,7 @@ func factsOf(c *Collector, now int64, answers ...*answer) *facts.Facts {
 	for _, a := range answers {
 		byPod[a.pod] = a
 	}
-	return c.facts(collecttest.PodsOf(byPod), byPod, time.Unix(now, 0))
+	return c.buildFacts(collecttest.PodsOf(byPod), byPod, time.Unix(now, 0))
 }
 
 func collector() *Collector { return Kind("")(decision.ApplicationRef{}, nil).(*Collector) }

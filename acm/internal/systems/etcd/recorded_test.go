@@ -32,7 +32,7 @@ var replay = ct.Replay[responses]{
 		c := Kind("")(a, settings).(*Collector)
 		return &ask.Each[responses]{
 			Question: func(ctx context.Context, p *facts.Pod) (*responses, error) {
-				a, err := c.look(ctx, p)
+				a, err := c.queryMember(ctx, p)
 				if err != nil {
 					return nil, err
 				}
@@ -46,7 +46,7 @@ var replay = ct.Replay[responses]{
 						answers[pod].status, answers[pod].members = a.Value.Status, a.Value.Members
 					}
 				}
-				return c.facts(s.Pods(), answers, now)
+				return c.buildFacts(s.Pods(), answers, now)
 			},
 			Free: c.Close,
 		}

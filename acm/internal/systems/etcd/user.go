@@ -14,48 +14,49 @@ import (
 	"assent.dev/assent/acm/internal/model/credentials"
 )
 
-// user logs in on one connection. With authentication on, etcd since 3.5.28 and 3.6 reports status and members only to
+// authenticator logs in on one connection. With authentication on, etcd since 3.5.28 and 3.6 reports status and members only to
 // its users (server, api/v3rpc/auth.go, requireAuthInfo). Any user will do. A token is reused while it is valid,
 // because issuing one needs a majority.
-type user struct {
+type authenticator struct {
 	secrets credentials.Folder
 	mu      sync.Mutex
 	token   string
 }
 
-// call is a grpc.UnaryClientInterceptor: a call that wants a user is made again with one.
-func (u *user) call(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+// callWithLogin is a grpc.UnaryClientInterceptor that sends the token. If etcd requires a new one, it logs in and repeats the call.
+func (u *authenticator) callWithLogin(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	if method == pb.Auth_Authenticate_FullMethodName {
-		return invoke(ctx, method, request, reply, conn, options...) // renew makes it, and holds the lock
+		return invoke(ctx, method, request, reply, conn, options...) // renewToken makes this call, and holds the lock
 	}
 	u.mu.Lock()
 	token := u.token
 	u.mu.Unlock()
-	err := invoke(with(ctx, token), method, request, reply, conn, options...)
-	if !wantsUser(err) {
+	err := invoke(withToken(ctx, token), method, request, reply, conn, options...)
+	if !needsLogin(err) {
 		return err
 	}
-	if token, err = u.renew(ctx, token, conn); err != nil {
+	token, err = u.renewToken(ctx, token, conn)
+	if err != nil {
 		return err
 	}
-	return invoke(with(ctx, token), method, request, reply, conn, options...)
+	return invoke(withToken(ctx, token), method, request, reply, conn, options...)
 }
 
-func with(ctx context.Context, token string) context.Context {
+func withToken(ctx context.Context, token string) context.Context {
 	if token == "" {
 		return ctx
 	}
 	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token)
 }
 
-// wantsUser says whether the token is missing, unknown to the member, or older than a change of the users.
-func wantsUser(err error) bool {
-	told := rpctypes.Error(err)
-	return errors.Is(told, rpctypes.ErrUserEmpty) || errors.Is(told, rpctypes.ErrInvalidAuthToken) || errors.Is(told, rpctypes.ErrAuthOldRevision)
+// needsLogin reports whether the token is missing, unknown to the member, or older than a change of the users.
+func needsLogin(err error) bool {
+	etcdErr := rpctypes.Error(err)
+	return errors.Is(etcdErr, rpctypes.ErrUserEmpty) || errors.Is(etcdErr, rpctypes.ErrInvalidAuthToken) || errors.Is(etcdErr, rpctypes.ErrAuthOldRevision)
 }
 
-// renew gives a token that is newer than the one that was refused.
-func (u *user) renew(ctx context.Context, refused string, conn *grpc.ClientConn) (string, error) {
+// renewToken returns a token that is newer than the refused one. It logs in unless another call has already done so.
+func (u *authenticator) renewToken(ctx context.Context, refused string, conn *grpc.ClientConn) (string, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.token != refused {

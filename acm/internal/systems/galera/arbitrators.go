@@ -8,8 +8,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/ask"
 )
 
-// arbitrates: the pod runs garbd, which votes and has no data.
-func arbitrates(p *facts.Pod) bool { return p.Annotations[arbitratorAnnotation] == "true" }
+// isArbitrator reports whether the pod runs garbd, which votes and has no data.
+func isArbitrator(p *facts.Pod) bool { return p.Annotations[arbitratorAnnotation] == "true" }
 
 // arbitratorsIn counts the arbitrators in a member's component. They take no clients, so their entries in
 // wsrep_incoming_addresses are empty.
@@ -34,7 +34,7 @@ func arbitratorRows(answers map[string]ask.Answer[member], arbitrators map[strin
 		switch {
 		case arbitrators[pod] && a.Refused == "":
 			running++
-		case !arbitrators[pod] && a.Value != nil && serving(a.Value.status):
+		case !arbitrators[pod] && a.Value != nil && isServing(a.Value.status):
 			counted = max(counted, arbitratorsIn(a.Value.status))
 		}
 	}
@@ -50,7 +50,8 @@ func arbitratorRows(answers map[string]ask.Answer[member], arbitrators map[strin
 		case counted < running:
 			m.SetUnknown("no member counts it in its component", "healthy", "caught_up")
 		default:
-			m.Healthy, m.CaughtUp = new(true), new(true)
+			m.Healthy = new(true)
+			m.CaughtUp = new(true)
 		}
 		rows[pod] = m
 	}

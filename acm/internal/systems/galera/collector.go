@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	annotations = "assent.dev/"
+	annotationPrefix = "assent.dev/"
 	// arbitratorAnnotation is "true" on pods that run garbd, which looks like a member that joins for ever.
 	arbitratorAnnotation = "assent.dev/galera-arbitrator"
 )
@@ -30,93 +30,93 @@ type Collector struct {
 	port      int
 	secrets   credentials.Folder
 	namespace string
-	past      past
+	past      collectorHistory
 }
 
-// Kind makes collectors. The user that asks (keys username and password, which needs no rights) and the certificates
-// (ca.crt, tls.crt, tls.key) are in the folder <dir>/<namespace>/<application>; an empty dir means assent without a
-// password.
+// Kind returns the constructor of collectors. The login (keys username and password; the user needs no privileges) and the certificates
+// (ca.crt, tls.crt, tls.key) are in the folder <dir>/<namespace>/<application>. With an empty dir, the user is assent, without a password.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		return &Collector{port: collectorapi.Port(settings, client.SQLPort), secrets: collectorapi.Credentials(dir, a, settings), namespace: a.Namespace}
 	}
 }
 
-// Collect asks every pod that Kubernetes runs, in parallel, and makes facts of the answers. It never fails as a whole:
-// who does not answer is unknown.
+// Collect queries every running pod in parallel, and returns the facts. It never fails as a whole: a member that does not answer is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	arbitrators := map[string]bool{}
 	for pod, p := range s.Pods().All() {
-		arbitrators[pod] = arbitrates(p)
+		arbitrators[pod] = isArbitrator(p)
 	}
-	return c.past.facts(ask.Pods(ctx, s, c.look), arbitrators, decision.Unix(now)), nil
+	return c.past.buildFacts(ask.Pods(ctx, s, c.queryMember), arbitrators, decision.Unix(now)), nil
 }
 
 // Close has nothing to free.
 func (c *Collector) Close() {}
 
-// member is what one pod says.
+// member is the answer of one pod.
 type member struct {
 	// status are the wsrep_ variables, Threads_connected, wsrep_reject_queries and pc.weight; nil when the server
 	// takes no clients.
 	status map[string]string
-	// joins: the server runs and is about to take clients.
-	joins bool
-	// waits is what the agent says that waits in the server's place; nil when there is none.
-	waits *client.Report
+	// joining is true if the server runs and takes no clients yet.
+	joining bool
+	// agentReport is the report of the agent that waits in the server's place; nil when there is none.
+	agentReport *client.Report
 }
 
-// look asks the server, and where nobody takes clients the agent. It fails with ECONNREFUSED when neither runs.
-func (c *Collector) look(ctx context.Context, p *facts.Pod) (*member, error) {
-	ports, err := client.PortsOf(p.Annotations, annotations, c.port)
+// queryMember reads the server's status. If the SQL port is closed, it checks whether the server is joining, and then asks the agent.
+// It fails with ECONNREFUSED when neither the server nor the agent runs.
+func (c *Collector) queryMember(ctx context.Context, p *facts.Pod) (*member, error) {
+	ports, err := client.PortsOf(p.Annotations, annotationPrefix, c.port)
 	if err != nil {
 		return nil, err
 	}
 	at := func(port int) string { return net.JoinHostPort(p.IP, strconv.Itoa(port)) }
-	if arbitrates(p) {
+	if isArbitrator(p) {
 		return &member{}, ask.Listens(ctx, at(ports.Group))
 	}
-	status, err := c.status(ctx, at(ports.SQL))
+	status, err := c.readStatus(ctx, at(ports.SQL))
 	if err == nil {
 		return &member{status: status}, nil
 	}
 	if !ask.IsConnectionRefused(err) {
 		return nil, err
 	}
-	if ask.Listens(ctx, at(ports.Group)) == nil { // a member does so as soon as it tries to join
-		return &member{joins: true}, nil
+	if ask.Listens(ctx, at(ports.Group)) == nil { // a member opens that port as soon as it tries to join
+		return &member{joining: true}, nil
 	}
 	report, err := client.Ask(ctx, at(ports.Agent))
 	if err != nil {
 		return nil, err
 	}
-	return &member{waits: report}, nil
+	return &member{agentReport: report}, nil
 }
 
-// questions work even while the server refuses to read tables. Only its settings show that it rejects all clients.
-var questions = []string{
+// statusQueries work even while the server refuses to read tables. Only its settings show that it rejects all clients.
+var statusQueries = []string{
 	"SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep\\_%' OR Variable_name = 'Threads_connected'",
 	"SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_reject_queries', 'wsrep_provider_options')",
 }
 
-// ownWeight is the provider's option for what a member's vote weighs.
+// ownWeight is the provider's option for the weight of a member's vote.
 const ownWeight = "pc.weight"
 
-// status reads the status variables, and whether clients are refused.
-func (c *Collector) status(ctx context.Context, address string) (map[string]string, error) {
+// readStatus returns the server's status variables, wsrep_reject_queries and pc.weight.
+func (c *Collector) readStatus(ctx context.Context, address string) (map[string]string, error) {
 	db, err := mysql.Open(address, c.secrets, c.namespace)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = db.Close() }() // nothing to be done about a connection that will not be closed
 	status := map[string]string{}
-	for _, question := range questions {
-		if err := read(ctx, db.DB, question, status); err != nil {
+	for _, query := range statusQueries {
+		if err := readVariables(ctx, db.DB, query, status); err != nil {
 			return nil, db.Why(err)
 		}
 	}
 	for option := range strings.SplitSeq(status["wsrep_provider_options"], ";") {
-		if name, value, _ := strings.Cut(option, "="); strings.TrimSpace(name) == ownWeight {
+		name, value, _ := strings.Cut(option, "=")
+		if strings.TrimSpace(name) == ownWeight {
 			status[ownWeight] = strings.TrimSpace(value)
 		}
 	}
@@ -124,13 +124,13 @@ func (c *Collector) status(ctx context.Context, address string) (map[string]stri
 	return status, bound.Members(arbitratorsIn(status))
 }
 
-// read notes what a question's rows of a name and a value say.
-func read(ctx context.Context, db *sql.DB, question string, into map[string]string) error {
-	rows, err := db.QueryContext(ctx, question)
+// readVariables runs a query whose rows have a name and a value, and adds them to the map.
+func readVariables(ctx context.Context, db *sql.DB, query string, into map[string]string) error {
+	rows, err := db.QueryContext(ctx, query)
 	if err != nil {
 		return fmt.Errorf("asking for the status: %w", err)
 	}
-	defer func() { _ = rows.Close() }() // rows.Err tells what matters
+	defer func() { _ = rows.Close() }() // rows.Err has the error that matters
 	for rows.Next() {
 		var name, value string
 		if err := rows.Scan(&name, &value); err != nil {

@@ -17,105 +17,120 @@ const (
 	on      = "ON"
 )
 
-// facts makes the normal form of the answers. Arbitrators are the pods that run garbd.
-func (p *past) facts(answers map[string]ask.Answer[member], arbitrators map[string]bool, now float64) *facts.Facts {
+// buildFacts converts the answers to facts, and updates the history. arbitrators has the pods that run garbd.
+func (p *collectorHistory) buildFacts(answers map[string]ask.Answer[member], arbitrators map[string]bool, now float64) *facts.Facts {
 	f := &facts.Facts{Replace: true, Members: arbitratorRows(answers, arbitrators)}
 	withData := map[string]ask.Answer[member]{}
 	for pod, a := range answers {
 		if !arbitrators[pod] {
-			withData[pod], f.Members[pod] = a, row(a)
+			withData[pod] = a
+			f.Members[pod] = buildMember(a)
 		}
 	}
-	maps.Copy(f.Members, p.missing(withData, now))
-	said := raw(withData)
-	said["synced_since"] = p.syncedSince(withData, now)
-	f.Raw = said
+	maps.Copy(f.Members, p.missingMemberRows(withData, now))
+	raw := rawFacts(withData)
+	raw["synced_since"] = p.syncedSince(withData, now)
+	f.Raw = raw
 	return f
 }
 
-// row is the member of one pod.
-func row(a ask.Answer[member]) *facts.Member {
+// buildMember returns the member of one pod with data.
+func buildMember(a ask.Answer[member]) *facts.Member {
 	m := &facts.Member{Voter: new(true), Unknown: map[string]string{}}
 	switch {
 	case a.Value == nil:
 		a.Unanswered(m, "lag")
-	case a.Value.waits != nil:
-		m.Healthy, m.CaughtUp = new(false), new(false)
+	case a.Value.agentReport != nil:
+		m.Healthy = new(false)
+		m.CaughtUp = new(false)
 		m.SetUnknown("the member does not run; its agent waits", "lag")
-	case a.Value.joins:
+	case a.Value.joining:
 		m.CaughtUp = new(false)
 		m.SetUnknown("the server runs and takes no clients yet: it joins; if it is garbd, its pod needs the annotation "+arbitratorAnnotation+`: "true"`, "healthy", "lag")
 	default:
-		describe(m, a.Value.status)
+		setStatus(m, a.Value.status)
 	}
 	return m
 }
 
-// describe tells of a member that takes clients.
-func describe(m *facts.Member, status map[string]string) {
+// setStatus sets the health, lag and connections of a member that takes clients.
+func setStatus(m *facts.Member, status map[string]string) {
 	if status["wsrep_cluster_status"] == "" {
 		m.SetUnknown("the server says nothing of Galera; is wsrep_on set?", "healthy", "caught_up", "lag")
 		return
 	}
-	serves := serving(status)
-	m.Healthy, m.CaughtUp = &serves, new(serves && status["wsrep_local_state_comment"] == synced && !refuses(status))
-	m.Lag, m.Connections = ask.Number(status["wsrep_local_recv_queue"]), ask.Number(status["Threads_connected"])
+	serves := isServing(status)
+	m.Healthy = &serves
+	m.CaughtUp = new(serves && status["wsrep_local_state_comment"] == synced && !rejectsClients(status))
+	m.Lag = ask.Number(status["wsrep_local_recv_queue"])
+	m.Connections = ask.Number(status["Threads_connected"])
 	if m.Lag == nil {
 		m.SetUnknown("the server does not tell wsrep_local_recv_queue", "lag")
 	}
 }
 
-// serving says whether the member is ready in a primary component that has a history. Members that formed a cluster
+// isServing reports whether the member is ready in a primary component that has a history. Members that formed a cluster
 // without knowing their positions look ready, too, but their history has no UUID.
-func serving(status map[string]string) bool {
+func isServing(status map[string]string) bool {
 	return status["wsrep_cluster_status"] == primary && status["wsrep_ready"] == on && status["wsrep_connected"] == on &&
 		status["wsrep_cluster_state_uuid"] != client.NoHistory
 }
 
-// refuses: a person lets the member refuse its clients. It votes and has all rows, and the others have to serve for it.
-func refuses(status map[string]string) bool {
+// rejectsClients reports whether wsrep_reject_queries is set. Such a member votes and has all rows, but the others must serve its clients.
+func rejectsClients(status map[string]string) bool {
 	setting := status["wsrep_reject_queries"]
 	return setting != "" && setting != "NONE"
 }
 
-// raw is what the members said, for a bundle's own rules.
-func raw(answers map[string]ask.Answer[member]) map[string]any {
-	members, positions, lastErrors := map[string]any{}, map[string]any{}, map[string]any{}
-	inPrimary, untold, largest, told := []any{}, []any{}, 0.0, false
+// rawFacts returns the members' status and positions, for a bundle's own rules.
+func rawFacts(answers map[string]ask.Answer[member]) map[string]any {
+	members := map[string]any{}
+	positions := map[string]any{}
+	lastErrors := map[string]any{}
+	inPrimary := []any{}
+	withoutPosition := []any{}
+	largestComponent := 0.0
+	anyAnswered := false
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {
-		says := answers[pod].Value
-		told = told || says != nil
-		if says == nil || says.waits == nil || says.waits.Position == nil {
-			untold = append(untold, pod)
+		m := answers[pod].Value
+		anyAnswered = anyAnswered || m != nil
+		hasPosition := m != nil && m.agentReport != nil && m.agentReport.Position != nil
+		if !hasPosition {
+			withoutPosition = append(withoutPosition, pod)
 		}
 		switch {
-		case says == nil:
-		case says.status != nil:
-			members[pod] = summary(says.status)
-			if size := ask.Number(says.status["wsrep_cluster_size"]); says.status["wsrep_cluster_status"] == primary && size != nil {
-				inPrimary, largest = append(inPrimary, pod), max(largest, *size-float64(arbitratorsIn(says.status)))
+		case m == nil:
+		case m.status != nil:
+			members[pod] = rawStatus(m.status)
+			size := ask.Number(m.status["wsrep_cluster_size"])
+			if m.status["wsrep_cluster_status"] == primary && size != nil {
+				inPrimary = append(inPrimary, pod)
+				largestComponent = max(largestComponent, *size-float64(arbitratorsIn(m.status)))
 			}
-		case says.waits != nil && says.waits.Position != nil:
-			positions[pod] = position(*says.waits.Position)
-		case says.waits != nil:
-			lastErrors[pod] = says.waits.LastError
+		case hasPosition:
+			positions[pod] = rawPosition(*m.agentReport.Position)
+		case m.agentReport != nil:
+			lastErrors[pod] = m.agentReport.LastError
 		}
 	}
-	found := map[string]any{"members": members, "positions": positions, "untold": untold, "troubles": lastErrors}
-	if told {
+	found := map[string]any{"members": members, "positions": positions, "untold": withoutPosition, "troubles": lastErrors}
+	if anyAnswered {
+		found["primary"] = inPrimary
 		// Members of one component count each other. If more pods are primary than any member counts, there are several
 		// components.
-		found["primary"], found["split"] = inPrimary, float64(len(inPrimary)) > largest || apart(answers)
+		found["split"] = float64(len(inPrimary)) > largestComponent || hasDisjointComponents(answers)
 	}
 	return found
 }
 
-// apart says whether primary members have different histories, or list no member in common. Their sizes do not show
-// that where members without a pod fill the components up.
-func apart(answers map[string]ask.Answer[member]) bool {
-	histories, listedBy, listing := map[string]bool{}, map[string]int{}, 0
+// hasDisjointComponents reports whether the serving members have different histories, or list no member in common. The sizes of the
+// components do not show that if members without a pod fill them up.
+func hasDisjointComponents(answers map[string]ask.Answer[member]) bool {
+	histories := map[string]bool{}
+	listedBy := map[string]int{} // how many members list each address
+	membersWithList := 0
 	for _, m := range ask.Values(answers) {
-		if !serving(m.status) {
+		if !isServing(m.status) {
 			continue
 		}
 		histories[m.status["wsrep_cluster_state_uuid"]] = true
@@ -124,36 +139,41 @@ func apart(answers map[string]ask.Answer[member]) bool {
 		for _, address := range slices.Compact(addresses) {
 			listedBy[address]++
 		}
-		listing += min(1, len(addresses))
+		if len(addresses) > 0 {
+			membersWithList++
+		}
 	}
-	return len(histories) > 1 || listing > 0 && slices.Max(slices.Collect(maps.Values(listedBy))) < listing
+	noCommonAddress := membersWithList > 0 && slices.Max(slices.Collect(maps.Values(listedBy))) < membersWithList
+	return len(histories) > 1 || noCommonAddress
 }
 
-// summary are some of the status variables, as the member says them.
-func summary(status map[string]string) map[string]any {
-	said := map[string]any{}
-	for name, variable := range map[string]string{
+// rawStatus returns some of a member's status variables, under their names in the raw facts.
+func rawStatus(status map[string]string) map[string]any {
+	texts := map[string]string{
 		"state": "wsrep_local_state_comment", "status": "wsrep_cluster_status", "ready": "wsrep_ready", "uuid": "wsrep_cluster_state_uuid",
-	} {
-		if status[variable] != "" {
-			said[name] = status[variable]
-		}
 	}
-	for name, variable := range map[string]string{
+	numbers := map[string]string{
 		"size": "wsrep_cluster_size", "committed": "wsrep_last_committed", "weight": ownWeight, "cluster_weight": "wsrep_cluster_weight",
-	} {
-		if n := ask.Number(status[variable]); n != nil {
-			said[name] = *n
+	}
+	raw := map[string]any{}
+	for name, variable := range texts {
+		if status[variable] != "" {
+			raw[name] = status[variable]
 		}
 	}
-	if refuses(status) {
-		said["refuses"] = true
+	for name, variable := range numbers {
+		if n := ask.Number(status[variable]); n != nil {
+			raw[name] = *n
+		}
 	}
-	return said
+	if rejectsClients(status) {
+		raw["refuses"] = true
+	}
+	return raw
 }
 
-// position tells how far a member's data is. Text has all digits.
-func position(p client.Position) map[string]any {
+// rawPosition returns a position for the raw facts. Its key text has all digits of the seqno, which a float64 may lose.
+func rawPosition(p client.Position) map[string]any {
 	if p.Empty() {
 		return map[string]any{"empty": true}
 	}

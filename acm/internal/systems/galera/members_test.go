@@ -36,14 +36,14 @@ func says(changes ...string) ask.Answer[member] {
 }
 
 func waits(uuid string, seqno int64) ask.Answer[member] {
-	return ask.Answer[member]{Value: &member{waits: &client.Report{Position: &client.Position{UUID: uuid, Seqno: seqno}}}}
+	return ask.Answer[member]{Value: &member{agentReport: &client.Report{Position: &client.Position{UUID: uuid, Seqno: seqno}}}}
 }
 
 // factsOf gives the facts of a collector that has had these answers for an hour.
 func factsOf(answers map[string]ask.Answer[member], arbitrators map[string]bool) *facts.Facts {
-	var p past
-	p.facts(answers, arbitrators, now-3600)
-	return p.facts(answers, arbitrators, now)
+	var p collectorHistory
+	p.buildFacts(answers, arbitrators, now-3600)
+	return p.buildFacts(answers, arbitrators, now)
 }
 
 func of(a ask.Answer[member]) *facts.Member {
@@ -73,7 +73,7 @@ func TestAMemberIsWhatItSaysAndNotWhetherItAnswers(t *testing.T) {
 			answer: says("wsrep_cluster_state_uuid", client.NoHistory, "wsrep_last_committed", "0"), healthy: no, caughtUp: no,
 		},
 		"all green, and it refuses every client": {answer: says("wsrep_reject_queries", "ALL"), healthy: yes, caughtUp: no},
-		"SQL is closed while it joins":           {answer: ask.Answer[member]{Value: &member{joins: true}}, caughtUp: no, why: "it joins"},
+		"SQL is closed while it joins":           {answer: ask.Answer[member]{Value: &member{joining: true}}, caughtUp: no, why: "it joins"},
 		"a server without Galera":                {answer: ask.Answer[member]{Value: &member{status: map[string]string{"Threads_connected": "1"}}}, why: "wsrep_on"},
 		"its agent waits in its place":           {answer: waits(history, 5), healthy: no, caughtUp: no},
 		"nothing runs":                           {answer: ask.Answer[member]{Refused: "nothing listens"}, healthy: no, caughtUp: no},
@@ -91,8 +91,8 @@ func TestAMemberIsWhatItSaysAndNotWhetherItAnswers(t *testing.T) {
 	}
 	require.Equal(t, 12.0, *of(says("wsrep_local_recv_queue", "12")).Lag)
 	require.Equal(t, 4.0, *of(says()).Connections)
-	require.NotContains(t, summary(says().Value.status), "refuses")
-	require.Equal(t, true, summary(says("wsrep_reject_queries", "ALL_KILL").Value.status)["refuses"])
+	require.NotContains(t, rawStatus(says().Value.status), "refuses")
+	require.Equal(t, true, rawStatus(says("wsrep_reject_queries", "ALL_KILL").Value.status)["refuses"])
 }
 
 // While it receives its data, the server refuses clients as if nothing ran there.
@@ -115,15 +115,15 @@ func TestAServerThatRefusesClientsAndHearsItsGroupJoins(t *testing.T) {
 }
 
 func TestPositionsAreTheRecoveredOnes(t *testing.T) {
-	trouble := ask.Answer[member]{Value: &member{waits: &client.Report{LastError: "InnoDB: Unable to lock ./ibdata1"}}}
-	found := raw(map[string]ask.Answer[member]{"db-0": waits(history, 148), "db-1": waits(client.NoHistory, -1), "db-2": trouble})
+	trouble := ask.Answer[member]{Value: &member{agentReport: &client.Report{LastError: "InnoDB: Unable to lock ./ibdata1"}}}
+	found := rawFacts(map[string]ask.Answer[member]{"db-0": waits(history, 148), "db-1": waits(client.NoHistory, -1), "db-2": trouble})
 	require.Equal(t, map[string]any{
 		"db-0": map[string]any{"empty": false, "uuid": history, "seqno": 148.0, "text": history + ":148"},
 		"db-1": map[string]any{"empty": true},
 	}, found["positions"])
 	require.Equal(t, map[string]any{"db-2": "InnoDB: Unable to lock ./ibdata1"}, found["troubles"])
 	require.Equal(t, []any{}, found["primary"], "it is known that there is none")
-	require.NotContains(t, raw(map[string]ask.Answer[member]{"db-0": {Failure: "x"}}), "primary", "unknown is absent")
+	require.NotContains(t, rawFacts(map[string]ask.Answer[member]{"db-0": {Failure: "x"}}), "primary", "unknown is absent")
 }
 
 func TestTwoClustersAreSeen(t *testing.T) {
@@ -132,7 +132,7 @@ func TestTwoClustersAreSeen(t *testing.T) {
 		for i, size := range sizes {
 			answers["db-"+string(rune('0'+i))] = says("wsrep_cluster_size", size)
 		}
-		return raw(answers)["split"]
+		return rawFacts(answers)["split"]
 	}
 	require.Equal(t, false, split("3", "3", "3"))
 	require.Equal(t, true, split("1", "2", "2"))
@@ -197,9 +197,9 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	note("one_untold", pods(now, 0, 1, 2), waits(history, 132), waits(history, 148), ask.Answer[member]{Refused: "nothing listens at the pod's address"})
 	weighs := func(weight string) ask.Answer[member] { return says(ownWeight, weight, "wsrep_cluster_weight", "1") }
 	note("one_has_all_weight", pods(now), weighs("1"), weighs("0"), weighs("0"))
-	var p past
-	p.facts(byIndex(says(), says(), ask.Answer[member]{Value: &member{joins: true}}), nil, now-3600)
-	found["just_synced"], shown["just_synced"] = p.facts(byIndex(says(), says(), says()), nil, now-0.5), pods(now)
+	var p collectorHistory
+	p.buildFacts(byIndex(says(), says(), ask.Answer[member]{Value: &member{joining: true}}), nil, now-3600)
+	found["just_synced"], shown["just_synced"] = p.buildFacts(byIndex(says(), says(), says()), nil, now-0.5), pods(now)
 	two := pods(now)
 	delete(two, "db-2")
 	counts := says("wsrep_cluster_size", "3", "wsrep_incoming_addresses", withArbitrator)
@@ -217,9 +217,9 @@ func byIndex(answers ...ask.Answer[member]) map[string]ask.Answer[member] {
 }
 
 func TestSyncedCountsFromTheLastInterruption(t *testing.T) {
-	var p past
+	var p collectorHistory
 	since := func(at float64, a ask.Answer[member]) any {
-		return collecttest.Raw(p.facts(byIndex(a), nil, at), "synced_since").(map[string]any)["db-0"]
+		return collecttest.Raw(p.buildFacts(byIndex(a), nil, at), "synced_since").(map[string]any)["db-0"]
 	}
 	require.Nil(t, since(1, says("wsrep_local_state_comment", "Joined")))
 	require.Equal(t, 2.0, since(2, says()))
@@ -235,9 +235,9 @@ func sized(pods int, size string) map[string]ask.Answer[member] {
 }
 
 func TestAMemberWithoutAPodIsMissed(t *testing.T) {
-	var p past
+	var p collectorHistory
 	down := func(at float64, answers map[string]ask.Answer[member]) int {
-		f := p.facts(answers, nil, now+at)
+		f := p.buildFacts(answers, nil, now+at)
 		return collecttest.Voters(f) - collecttest.Healthy(f)
 	}
 	require.Zero(t, down(0, sized(3, "5")))
@@ -247,14 +247,14 @@ func TestAMemberWithoutAPodIsMissed(t *testing.T) {
 	require.Zero(t, down(2+match.MissedSeconds, sized(3, "4")), "it was removed")
 	require.Zero(t, down(3+match.MissedSeconds, sized(4, "4")), "the last one has got the label")
 
-	p = past{}
+	p = collectorHistory{}
 	require.Zero(t, down(0, sized(4, "4")))
 	require.Zero(t, down(1, sized(3, "4")))
 	require.Zero(t, down(7, sized(3, "3")), "it was scaled in, and counted for some seconds more")
 }
 
 func TestTwoClustersAreSeenThoughMembersWithoutAPodFillThemUp(t *testing.T) {
-	split := func(answers ...ask.Answer[member]) any { return raw(byIndex(answers...))["split"] }
+	split := func(answers ...ask.Answer[member]) any { return rawFacts(byIndex(answers...))["split"] }
 	lists := func(addresses string) ask.Answer[member] { return says("wsrep_incoming_addresses", addresses) }
 	require.Equal(t, true, split(says(), says(), says("wsrep_cluster_state_uuid", "another")))
 	require.Equal(t, true, split(lists("a,b,c"), lists("a,b,c"), lists("d,e,f")), "both began from the same data")

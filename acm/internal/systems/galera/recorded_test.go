@@ -35,11 +35,11 @@ var replay = ct.Replay[recorded]{
 		c := Kind("")(a, settings).(*Collector)
 		return &ask.Each[recorded]{
 			Question: func(ctx context.Context, p *facts.Pod) (*recorded, error) {
-				m, err := c.look(ctx, p)
+				m, err := c.queryMember(ctx, p)
 				if err != nil {
 					return nil, err
 				}
-				return &recorded{m.status, m.joins, m.waits}, nil
+				return &recorded{m.status, m.joining, m.agentReport}, nil
 			},
 			Facts: func(_ *facts.Snapshot, all map[string]ask.Answer[recorded], _ time.Time) *facts.Facts {
 				answers := map[string]ask.Answer[member]{}

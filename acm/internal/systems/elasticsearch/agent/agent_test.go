@@ -74,18 +74,18 @@ func start(t *testing.T, c *cluster) func(leaves bool) {
 	server, clock := httptest.NewServer(c.handler(t)), clocktesting.NewFakeClock(time.Unix(1_000_000, 0))
 	t.Cleanup(server.Close)
 	o := Options{Sidecar: agent.Sidecar{Loop: agent.Loop{Clock: clock}, Pod: "es-3", Server: strings.TrimPrefix(server.URL, "http://")}, UndoAfter: time.Minute}
-	n := &node{Options: o, web: web.New(credentials.Folder{}, ""), wanted: clock.Now()}
+	n := &node{Options: o, web: web.New(credentials.Folder{}, ""), lastNeeded: clock.Now()}
 	return func(leaves bool) {
 		for range 3 {
 			clock.Step(time.Minute)
 			var needs []agent.Need[struct{}]
 			if leaves {
 				needs = append(needs, agent.Need[struct{}]{Action: "shards.drain", Subject: "es-3"})
-				if _, err := n.exclude(t.Context()); err != nil {
+				if _, err := n.excludeOwnNode(t.Context()); err != nil {
 					require.ErrorAs(t, err, new(agent.Waiting))
 				}
 			}
-			_, err := n.tidy(t.Context(), needs)
+			_, err := n.undoUnneededExclusion(t.Context(), needs)
 			require.Equal(t, c.refuses, err != nil, "%v", err)
 		}
 	}
@@ -115,9 +115,9 @@ func TestALeavingNodeIsExcludedAndRegisteredUntilThatIsCalledOff(t *testing.T) {
 }
 
 func TestOnlyTheExclusionOfANodeThatHasGoneIsTakenBackByOthers(t *testing.T) {
-	c := &cluster{Settings: client.Settings{Persistent: map[string]any{filter: "es-4,es-5", note + "four": "es-4", note + "five": "es-5"}}, members: []string{"own", "four"}}
+	c := &cluster{Settings: client.Settings{Persistent: map[string]any{filter: "es-4,es-5", notePrefix + "four": "es-4", notePrefix + "five": "es-5"}}, members: []string{"own", "four"}}
 	start(t, c)(false)
-	require.Equal(t, map[string]any{filter: "es-4", note + "four": "es-4"}, c.Persistent)
+	require.Equal(t, map[string]any{filter: "es-4", notePrefix + "four": "es-4"}, c.Persistent)
 }
 
 func TestAPersonsExclusionIsNeverTakenBack(t *testing.T) {

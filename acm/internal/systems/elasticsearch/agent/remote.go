@@ -14,32 +14,35 @@ import (
 func Act(ctx context.Context, r agent.Remote, o agent.Sidecar, addresses []string) error {
 	n := &node{Options: Options{Sidecar: o}, web: web.New(o.Secrets, o.Namespace)}
 	defer n.web.Close()
-	if !r.Undo || !slices.Contains(actions, r.Need.Action) {
-		err := r.RunAction(ctx, o, agent.Actions{actions[0]: n.exclude})
+	if !r.Undo || !slices.Contains(leaveActions, r.Need.Action) {
+		err := r.RunAction(ctx, o, agent.Actions{leaveActions[0]: n.excludeOwnNode})
 		if errors.As(err, new(agent.Waiting)) { // it is excluded already
 			return nil
 		}
 		return err
 	}
-	// The node has mostly left by now, so any other one is told.
+	// The node has usually left by now, so the undo tries each pod.
 	err := errors.New("no pod runs")
-	for _, n.Server = range addresses {
-		if err = n.includeNamed(ctx, r.Parameter("value")); err == nil {
+	for _, address := range addresses {
+		n.Server = address
+		err = n.removeExclusionsOf(ctx, r.Parameter("value"))
+		if err == nil {
 			break
 		}
 	}
 	return err
 }
 
-// includeNamed takes back the exclusions that were noted for a name. One that a person has set stays.
-func (n *node) includeNamed(ctx context.Context, name string) error {
-	s, err := n.settings(ctx)
+// removeExclusionsOf removes the exclusions that an agent has noted for a node name. One that a person has set stays.
+func (n *node) removeExclusionsOf(ctx context.Context, name string) error {
+	s, err := n.readSettings(ctx)
 	if err != nil {
 		return err
 	}
 	for key, noted := range s.Persistent {
-		if id, is := strings.CutPrefix(key, note); is && noted == name {
-			if _, err := n.include(ctx, s, id); err != nil {
+		id, isNote := strings.CutPrefix(key, notePrefix)
+		if isNote && noted == name {
+			if _, err := n.removeExclusion(ctx, s, id); err != nil {
 				return err
 			}
 		}

@@ -16,7 +16,7 @@ type Settings struct {
 	Transient  map[string]any `json:"transient"`
 }
 
-// Excluded are the names and patterns in the filter that counts. People write them as one text, or as a list.
+// Excluded returns the names and patterns in the filter that is in effect. The setting may be a comma-separated string, or a list.
 func (s *Settings) Excluded() []string {
 	value := s.Transient[ExcludeByName]
 	if value == nil {

@@ -25,23 +25,23 @@ type Options struct {
 	Endpoints []string
 	// TLS files for the endpoints.
 	TLS credentials.Files
-	// Secrets hold username and password, where authentication is on: members are changed by users with the role root.
-	// Its TLS files count where TLS names none.
+	// Secrets has username and password, if authentication is on. Changing members needs a user with the role root.
+	// Its TLS files are used if TLS is empty.
 	Secrets credentials.Folder
-	// UndoAfter is how long a need must be gone before it counts as canceled: longer than a Pod takes to be told anew.
+	// UndoAfter is how long a need must be gone before it counts as canceled. It must exceed the time that a Pod takes to get the need again.
 	UndoAfter time.Duration
 }
 
 // preparer prepares steps on the members of one cluster.
 type preparer struct {
 	o Options
-	// dial is nil in a sidecar, which reaches what the members name.
+	// dial is nil in a sidecar, which connects to the URLs that the members advertise.
 	dial func(context.Context, string) (net.Conn, error)
-	// pods are by address; nil in a sidecar.
+	// pods has the name of the pod at each address; nil in a sidecar.
 	pods map[string]string
-	// known are the client URLs of all voters, as last seen.
-	known []string
-	// announced are the members that a need asked for, by address. The time is since when the need is gone; zero while
+	// voterEndpoints are the client URLs of all voters, as last seen.
+	voterEndpoints []string
+	// announced has the peer URL of each member that a need requested. The value is when the need disappeared, or zero while
 	// it is open.
 	announced map[string]time.Time
 }
@@ -49,32 +49,33 @@ type preparer struct {
 // Run prepares steps on the members of one cluster until ctx ends.
 func Run(ctx context.Context, o Options) {
 	a := &preparer{o: o, announced: map[string]time.Time{}}
-	agent.Run(ctx, o.Loop, a.handle, a.undo)
+	agent.Run(ctx, o.Loop, a.handleNeed, a.undoCanceledAdd)
 }
 
-func (a *preparer) handle(ctx context.Context, n need) (string, error) {
-	return a.act(ctx, func(members []member) step { return decide(n, members) })
+func (a *preparer) handleNeed(ctx context.Context, n need) (string, error) {
+	return a.observeAndAct(ctx, func(members []member) step { return decideStep(n, members) })
 }
 
-// act looks at the cluster and takes the step that is chosen for it.
-func (a *preparer) act(ctx context.Context, choose func([]member) step) (string, error) {
-	c, err := a.connect(slices.Concat(a.o.Endpoints, a.known))
+// observeAndAct lists the members, and carries out the step that choose returns for them.
+func (a *preparer) observeAndAct(ctx context.Context, choose func([]member) step) (string, error) {
+	c, err := a.newClient(slices.Concat(a.o.Endpoints, a.voterEndpoints))
 	if err != nil {
 		return "", fmt.Errorf("connecting to the cluster: %w", err)
 	}
 	defer c.Close()
-	members, err := a.observe(ctx, c)
+	members, err := a.listMembers(ctx, c)
 	if err != nil {
 		return "", err
 	}
-	a.known = votersAt(members)
+	a.voterEndpoints = voterURLs(members)
 	s := choose(members)
 	if s.do == nothing {
 		return "", agent.Waiting(s.why)
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	switch err := a.carryOut(ctx, c, s); {
+	err = a.carryOut(ctx, c, s)
+	switch {
 	case errors.Is(err, rpctypes.ErrMemberLearnerNotReady):
 		return "", agent.Waiting("a learner is not caught up yet")
 	case err != nil:
@@ -83,12 +84,13 @@ func (a *preparer) act(ctx context.Context, choose func([]member) step) (string,
 	return fmt.Sprintf("%s: %s", s.do, s.why), nil
 }
 
-// remember notes which members are asked for, and returns the addresses of those that no longer are.
-func (a *preparer) remember(needs []need) (canceled []string) {
+// trackAnnounced updates a.announced from the open needs. It returns the sorted peer URLs whose need has been gone for UndoAfter.
+func (a *preparer) trackAnnounced(needs []need) (canceled []string) {
 	now := a.o.Clock.Now()
 	wanted := map[string]bool{}
 	for _, n := range needs {
-		if url := n.Parameters.PeerURL; n.Action == addMember && url != "" {
+		url := n.Parameters.PeerURL
+		if n.Action == addMember && url != "" {
 			wanted[url] = true
 			a.announced[url] = time.Time{}
 		}
@@ -106,10 +108,11 @@ func (a *preparer) remember(needs []need) (canceled []string) {
 	return canceled
 }
 
+// carryOut makes the etcd call for the step.
 func (a *preparer) carryOut(ctx context.Context, c *clientv3.Client, s step) error {
 	switch s.do {
 	case add:
-		_, err := c.MemberAddAsLearner(ctx, []string{s.url})
+		_, err := c.MemberAddAsLearner(ctx, []string{s.peerURL})
 		return err
 	case promote:
 		_, err := c.MemberPromote(ctx, s.member)
@@ -119,7 +122,7 @@ func (a *preparer) carryOut(ctx context.Context, c *clientv3.Client, s step) err
 		return err
 	case transfer:
 		// Only the leader itself can hand over.
-		leader, err := a.connect(s.leader)
+		leader, err := a.newClient(s.leaderURLs)
 		if err != nil {
 			return err
 		}
@@ -130,16 +133,16 @@ func (a *preparer) carryOut(ctx context.Context, c *clientv3.Client, s step) err
 	return nil
 }
 
-// undo removes a member that was announced for a canceled step, if the member has never run.
-func (a *preparer) undo(ctx context.Context, needs []need) (string, error) {
-	canceled := a.remember(needs)
+// undoCanceledAdd removes a learner that was added for a canceled step, if it has never run.
+func (a *preparer) undoCanceledAdd(ctx context.Context, needs []need) (string, error) {
+	canceled := a.trackAnnounced(needs)
 	if len(canceled) == 0 {
 		return "", nil
 	}
 	url := canceled[0]
-	did, err := a.act(ctx, func(members []member) step {
-		if id := neverStarted(url, members); id != 0 {
-			return step{do: remove, member: id, why: hex(id) + " at " + url + " was announced for a step that is canceled, and has never run"}
+	did, err := a.observeAndAct(ctx, func(members []member) step {
+		if id := unstartedLearnerAt(url, members); id != 0 {
+			return step{do: remove, member: id, why: hexID(id) + " at " + url + " was announced for a step that is canceled, and has never run"}
 		}
 		return step{do: nothing}
 	})

@@ -19,10 +19,10 @@ func TestObserve(t *testing.T) {
 			_, err := to.Write(bt.Message([]byte(strings.Repeat("\x12\x00", members))))
 			return err
 		}))
-		client, err := (&preparer{}).connect([]string{"http://" + address})
+		client, err := (&preparer{}).newClient([]string{"http://" + address})
 		require.NoError(t, err)
 		defer client.Close()
-		_, err = new(preparer).observe(t.Context(), client)
+		_, err = new(preparer).listMembers(t.Context(), client)
 		return err
 	}
 	t.Run("members", func(t *testing.T) {
@@ -40,7 +40,7 @@ func FuzzLog(f *testing.F) {
 	f.Add([]byte("\x03\x00\x00\x00\x00\x00\x00\x00\x88\x00\x01"))
 	f.Fuzz(func(t *testing.T, log []byte) {
 		if record, err := nextRecord(bytes.NewReader(log)); err == nil {
-			require.LessOrEqual(t, len(record), maxOfOne)
+			require.LessOrEqual(t, len(record), maxRecordBytes)
 			require.True(t, bytes.Contains(record, fieldOf(record, 1, protowire.VarintType)))
 			require.True(t, bytes.Contains(record, fieldOf(record, 3, protowire.BytesType)))
 		}

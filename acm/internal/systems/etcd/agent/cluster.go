@@ -23,17 +23,20 @@ const statusTimeout = time.Second
 // maxMembers bounds the connections that one member list makes the agent open. etcd's FAQ advises no more than seven members.
 const maxMembers = 100
 
-func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
-	secure, err1 := cmp.Or(a.o.TLS, a.o.Secrets.TLS()).Config()
-	user, password, err2 := a.o.Secrets.To(cmp.Or(endpoints...)).Login("") // all members have the same users
-	if err := errors.Join(err1, err2); err != nil {
+// newClient returns an etcd client for the endpoints, with the agent's credentials.
+func (a *preparer) newClient(endpoints []string) (*clientv3.Client, error) {
+	secure, tlsErr := cmp.Or(a.o.TLS, a.o.Secrets.TLS()).Config()
+	user, password, loginErr := a.o.Secrets.To(cmp.Or(endpoints...)).Login("") // all members have the same users
+	if err := errors.Join(tlsErr, loginErr); err != nil {
 		return nil, err
 	}
 	options := []grpc.DialOption{grpc.WithMaxHeaderListSize(bound.MaxGRPC)}
 	if a.dial != nil {
-		secure, options, endpoints = nil, append(options, grpc.WithContextDialer(a.dial)), slices.Clone(endpoints)
+		secure = nil // the dialer does TLS
+		options = append(options, grpc.WithContextDialer(a.dial))
+		endpoints = slices.Clone(endpoints)
 		for i := range endpoints {
-			endpoints[i] = a.endpoint(endpoints[i])
+			endpoints[i] = a.endpointFor(endpoints[i])
 		}
 	}
 	return clientv3.New(clientv3.Config{
@@ -42,16 +45,17 @@ func (a *preparer) connect(endpoints []string) (*clientv3.Client, error) {
 	})
 }
 
-// endpoint drops the scheme where the dialer does TLS: with https the client would do it a second time.
-func (a *preparer) endpoint(url string) string {
-	if _, address, has := strings.Cut(url, "://"); has && a.dial != nil {
+// endpointFor returns the URL, without its scheme if the dialer does TLS. With https the client would do TLS a second time.
+func (a *preparer) endpointFor(url string) string {
+	_, address, hasScheme := strings.Cut(url, "://")
+	if hasScheme && a.dial != nil {
 		return address
 	}
 	return url
 }
 
-// observe asks the cluster for its members, as agreed by a majority, and each of them for its status.
-func (a *preparer) observe(ctx context.Context, c *clientv3.Client) ([]member, error) {
+// listMembers returns the member list, as agreed by a majority, with the status of each member that answers.
+func (a *preparer) listMembers(ctx context.Context, c *clientv3.Client) ([]member, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	list, err := c.MemberList(ctx)
@@ -78,29 +82,32 @@ func (a *preparer) observe(ctx context.Context, c *clientv3.Client) ([]member, e
 			continue
 		}
 		m := &members[at]
-		m.answers, m.leads, m.applied = true, status.Leader == m.id, status.RaftAppliedIndex
+		m.answers = true
+		m.leads = status.Leader == m.id
+		m.applied = status.RaftAppliedIndex
 		if pod := a.pods[endpoints[i]]; pod != "" { // charts name members as they like; policies know them by their pods
-			m.name, m.clientURLs = pod, endpoints[i:i+1]
+			m.name = pod
+			m.clientURLs = endpoints[i : i+1]
 		}
 	}
 	return members, nil
 }
 
-// endpointsOf are where members are looked for. The ACM asks each pod who it is, as the collector does: what a member advertises
-// may be a Service, or by now another pod.
+// endpointsOf returns the endpoints to ask for a status. A sidecar uses the members' client URLs. The ACM uses the pods' addresses, as the
+// collector does, because a URL that a member advertises may lead to a Service, or by now to another pod.
 func (a *preparer) endpointsOf(members []member) (endpoints []string) {
 	if a.pods != nil {
 		return a.o.Endpoints[:min(len(a.o.Endpoints), maxMembers)]
 	}
 	for i := range members {
-		if members[i].started() {
+		if members[i].hasStarted() {
 			endpoints = append(endpoints, members[i].clientURLs[0])
 		}
 	}
 	return endpoints
 }
 
-// statusAt is nil if nobody answers in time.
+// statusAt returns the status at the endpoint, or nil if the call fails or takes longer than statusTimeout.
 func statusAt(ctx context.Context, c *clientv3.Client, endpoint string) *clientv3.StatusResponse {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -111,8 +118,8 @@ func statusAt(ctx context.Context, c *clientv3.Client, endpoint string) *clientv
 	return status
 }
 
-// votersAt are the client URLs of all voters.
-func votersAt(members []member) []string {
+// voterURLs returns the client URLs of all voters.
+func voterURLs(members []member) []string {
 	var urls []string
 	for i := range members {
 		if !members[i].learner {

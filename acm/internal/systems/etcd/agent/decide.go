@@ -9,23 +9,23 @@ import (
 // maxBehind is how many entries of the raft log a member may lack to take over leadership.
 const maxBehind = 100
 
-// member is one member as the cluster lists it and as it answers.
+// member is an entry of the member list, with the member's status.
 type member struct {
 	id                   uint64
 	name                 string
 	peerURLs, clientURLs []string
 	learner              bool
-	// answers its status; leads and applied are what it says then.
+	// answers is true if the member has returned its status. leads and applied come from that status.
 	answers, leads bool
 	applied        uint64
 }
 
-func (m *member) started() bool { return len(m.clientURLs) > 0 }
+func (m *member) hasStarted() bool { return len(m.clientURLs) > 0 }
 
-// label names the member for people.
-func (m *member) label() string { return cmp.Or(m.name, "member "+hex(m.id)) }
+// displayName returns the member's name for messages, or its ID if it has no name yet.
+func (m *member) displayName() string { return cmp.Or(m.name, "member "+hexID(m.id)) }
 
-// verb is what can be done to a cluster.
+// verb is a change to the cluster's membership or leadership.
 type verb string
 
 const (
@@ -36,23 +36,23 @@ const (
 	transfer verb = "moving leadership"
 )
 
-// step is what a need comes down to now.
+// step is the next thing to do for a need.
 type step struct {
 	do verb
-	// member that is concerned: that is promoted, removed, or to lead.
+	// member is the ID of the member to promote, to remove, or to make the leader.
 	member uint64
-	// url is the new member's address for its peers.
-	url string
-	// leader answers at these addresses.
-	leader []string
-	// why there is something, or nothing, to do; it changes when that does.
+	// peerURL is that of the member to add.
+	peerURL string
+	// leaderURLs are the client URLs of the current leader.
+	leaderURLs []string
+	// why is the reason for the step, or for doing nothing. The text changes only when the reason does.
 	why string
 }
 
 func noAction(format string, args ...any) step { return step{why: fmt.Sprintf(format, args...)} }
 
-// decide looks what of a need is still to be done.
-func decide(n need, members []member) step {
+// decideStep returns the step that is still to be done for the need.
+func decideStep(n need, members []member) step {
 	switch n.Action {
 	case addMember:
 		return decideAdd(n, members)
@@ -64,6 +64,7 @@ func decide(n need, members []member) step {
 	return noAction("this agent knows no %s", n.Action)
 }
 
+// decideAdd adds the subject as a learner, and promotes it once it has started.
 func decideAdd(n need, members []member) step {
 	url := n.Parameters.PeerURL
 	if url == "" {
@@ -75,20 +76,21 @@ func decideAdd(n need, members []member) step {
 		case !slices.Contains(m.peerURLs, url):
 		case !m.learner:
 			return noAction("%s is a voter", n.Subject)
-		case !m.started():
+		case !m.hasStarted():
 			return noAction("%s is announced and has not started yet", n.Subject)
 		default:
-			return step{do: promote, member: m.id, why: m.label() + " has started"}
+			return step{do: promote, member: m.id, why: m.displayName() + " has started"}
 		}
 	}
 	if i := slices.IndexFunc(members, func(m member) bool { return m.learner }); i >= 0 {
-		return noAction("%s is still a learner, and etcd takes one at a time", members[i].label())
+		return noAction("%s is still a learner, and etcd takes one at a time", members[i].displayName())
 	}
-	return step{do: add, url: url, why: "its pod is created once it is announced"}
+	return step{do: add, peerURL: url, why: "its pod is created once it is announced"}
 }
 
+// decideRemove removes the subject, unless too few voters would stay up.
 func decideRemove(n need, members []member) step {
-	m := find(n, members)
+	m := findSubject(n, members)
 	if m == nil {
 		return noAction("%s is no member", n.Subject)
 	}
@@ -117,13 +119,13 @@ func decideRemove(n need, members []member) step {
 	return step{do: remove, member: m.id, why: fmt.Sprintf("its pod goes for good; %d of %d voters stay up, %d are needed", up, voters, needed)}
 }
 
-// find is the member that is meant: by its id, else by a name that only one has.
-func find(n need, members []member) *member {
+// findSubject returns the need's member: by the parameter id, or without it by a name that only one member has. It returns nil if none fits.
+func findSubject(n need, members []member) *member {
 	var found *member
 	for i := range members {
 		m := &members[i]
 		if n.Parameters.ID != "" {
-			if hex(m.id) == n.Parameters.ID {
+			if hexID(m.id) == n.Parameters.ID {
 				return m
 			}
 			continue
@@ -138,6 +140,7 @@ func find(n need, members []member) *member {
 	return found
 }
 
+// decideTransfer moves leadership from the subject to the first voter by name that answers and is caught up.
 func decideTransfer(n need, members []member) step {
 	i := slices.IndexFunc(members, func(m member) bool { return m.leads })
 	if i < 0 {
@@ -145,12 +148,14 @@ func decideTransfer(n need, members []member) step {
 	}
 	leader := &members[i]
 	if leader.name != n.Subject {
-		return noAction("%s leads", leader.label())
+		return noAction("%s leads", leader.displayName())
 	}
 	var next *member
 	for i := range members {
 		m := &members[i]
-		if m.learner || !m.answers || m.id == leader.id || m.applied+maxBehind < leader.applied {
+		isOtherLiveVoter := !m.learner && m.answers && m.id != leader.id
+		isBehind := m.applied+maxBehind < leader.applied
+		if !isOtherLiveVoter || isBehind {
 			continue
 		}
 		if next == nil || m.name < next.name {
@@ -160,13 +165,14 @@ func decideTransfer(n need, members []member) step {
 	if next == nil {
 		return noAction("no other voter is caught up")
 	}
-	return step{do: transfer, member: next.id, leader: leader.clientURLs, why: n.Subject + " is to be stopped; next is " + next.label()}
+	return step{do: transfer, member: next.id, leaderURLs: leader.clientURLs, why: n.Subject + " is to be stopped; next is " + next.displayName()}
 }
 
-// neverStarted is the member that was announced at the address and has never run; 0 when there is none.
-func neverStarted(url string, members []member) uint64 {
+// unstartedLearnerAt returns the ID of the learner with the peer URL if it has never run, and otherwise 0.
+func unstartedLearnerAt(url string, members []member) uint64 {
 	for i := range members {
-		if m := &members[i]; m.learner && !m.started() && slices.Contains(m.peerURLs, url) {
+		m := &members[i]
+		if m.learner && !m.hasStarted() && slices.Contains(m.peerURLs, url) {
 			return m.id
 		}
 	}

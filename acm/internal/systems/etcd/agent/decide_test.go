@@ -78,7 +78,7 @@ func TestWhatANeedComesDownTo(t *testing.T) {
 		"of two with one name none goes without an id": {goes(1), change(voters(3), 2, func(m *member) { m.name = "etcd-1" }), nothing, 0, "no member"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := decide(c.need, c.members)
+			got := decideStep(c.need, c.members)
 			require.Equal(t, c.do, got.do, got.why)
 			require.Equal(t, c.member, got.member)
 			require.Contains(t, got.why, c.why)
@@ -95,7 +95,7 @@ func TestNoRemovalLeavesFewerThanAMajority(t *testing.T) {
 			}
 		}
 		gone := rapid.IntRange(0, len(list)-1).Draw(t, "gone")
-		if decide(goes(gone), list).do != remove {
+		if decideStep(goes(gone), list).do != remove {
 			return
 		}
 		up := 0

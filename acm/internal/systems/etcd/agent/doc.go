@@ -7,12 +7,11 @@
 //   - member.remove {id}: removes the subject from the cluster, unless the others would lose their majority;
 //   - leader.transfer: moves leadership away from the subject, to the first member by name that is caught up.
 //
-// It never acts without a need. Several agents may see one: every action looks first whether it is still to be done,
-// and etcd itself takes each only once. A need that is gone is canceled: a member that was announced and has never run
-// is removed again. What is removed does not come back by itself: its pod is to be replaced, and is announced anew
-// then.
+// It never acts without a need. Several agents may see the same need: each first checks whether the action is still to be done,
+// and etcd applies each only once. A need that is gone is canceled: a member that was announced and has never run
+// is removed again. A removed member does not come back by itself: its pod must be replaced, and is then announced again.
 //
-// Before a member starts, Init looks whether its data belongs to it: see there.
+// Before a member starts, Init checks whether its data belongs to it.
 //
 // Source of the rules: etcd's documentation of runtime configuration and of learners, and its server 3.7.3.
 package agent

@@ -44,7 +44,7 @@ func (c *cluster) underFaults(methods ...string) (faults *ct.Faults, stop func()
 		a := &preparer{o: o, announced: map[string]time.Time{}, dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", faults.Proxy(address))
 		}}
-		agent.Run(ctx, o.Loop, a.handle, a.undo)
+		agent.Run(ctx, o.Loop, a.handleNeed, a.undoCanceledAdd)
 		return nil
 	})
 }
@@ -101,7 +101,7 @@ func TestInitUnderFaults(t *testing.T) {
 	faults := ct.NewFaults(t, []string{peer}, &faulty.Call{Name: "the question", Marker: "GET /members"})
 	c.annotate(2, map[string]string{"initial-cluster-state": "existing", "initial-cluster": initialCluster(2) + ",etcd-0=http://" + faults.Proxy(peer)})
 	o := InitOptions{PodInfo: c.info(2), Name: podName(2), DataDir: c.data(2), Clock: clock.RealClock{}, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
-	former, err := ownerOf(o.DataDir)
+	former, err := memberIDOfData(o.DataDir)
 	require.NoError(t, err)
 
 	t.Log("the file system refuses the name for the old data")
@@ -118,7 +118,7 @@ func TestInitUnderFaults(t *testing.T) {
 	for range 2 {
 		require.NoError(t, Init(t.Context(), o))
 		require.NoDirExists(t, o.DataDir)
-		aside, err := ownerOf(o.DataDir + formerSuffix)
+		aside, err := memberIDOfData(o.DataDir + formerSuffix)
 		require.NoError(t, err)
 		require.Equal(t, former, aside)
 	}

@@ -20,10 +20,10 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/web"
 )
 
-// askFor is how long Init looks for somebody who knows the cluster.
-const askFor = 10 * time.Second
+// askPeersFor is how long Init keeps asking the peers for the member list.
+const askPeersFor = 10 * time.Second
 
-// formerSuffix is where the data of a former member is put.
+// formerSuffix is appended to the data directory's name to set a former member's data aside.
 const formerSuffix = ".former"
 
 // InitOptions of a check before a member starts. All fields but TLS are needed.
@@ -38,7 +38,7 @@ type InitOptions struct {
 	Log   *slog.Logger
 }
 
-// Init checks whether the data that a new member finds belongs to it. Claims outlive a removed member.
+// Init checks whether the data that a new member finds belongs to it. PVCs outlive a removed member.
 //
 //	the data is a removed member's           put it aside: etcd would refuse to start
 //	the member has run, its data is gone     error: it would vote again on what it has forgotten
@@ -51,34 +51,35 @@ func Init(ctx context.Context, o InitOptions) error {
 	if all["initial-cluster-state"] != "existing" {
 		return nil
 	}
-	own, peers := addresses(all["initial-cluster"], o.Name)
+	own, peers := splitInitialCluster(all["initial-cluster"], o.Name)
 	if own == "" {
 		return fmt.Errorf("annotation %sinitial-cluster does not name %s", agent.Prefix, o.Name)
 	}
-	data, err := ownerOf(o.DataDir)
+	dataOwner, err := memberIDOfData(o.DataDir)
 	if err != nil {
 		return err
 	}
-	list, err := askPeers(ctx, o, peers, func(m listed) bool { return m.ID == data || slices.Contains(m.PeerURLs, own) })
+	list, err := askPeers(ctx, o, peers, func(m listedMember) bool { return m.ID == dataOwner || slices.Contains(m.PeerURLs, own) })
 	if err != nil {
 		o.Log.Warn("nobody can say who is a member; starting as it is", "error", err.Error())
 		return nil
 	}
-	return settle(o, own, data, list)
+	return checkDataOwner(o, own, dataOwner, list)
 }
 
-// settle compares the data, of member id or 0 for none, with what the cluster says.
-func settle(o InitOptions, own string, id uint64, list []listed) error {
-	if id != 0 && slices.ContainsFunc(list, func(m listed) bool { return m.ID == id }) {
+// checkDataOwner compares the data with the member list, and sets a removed member's data aside. It returns an error if the member must
+// not start. own is the member's peer URL, and id is the member that wrote the data, or 0 without data.
+func checkDataOwner(o InitOptions, own string, id uint64, list []listedMember) error {
+	if id != 0 && slices.ContainsFunc(list, func(m listedMember) bool { return m.ID == id }) {
 		return nil
 	}
-	i := slices.IndexFunc(list, func(m listed) bool { return slices.Contains(m.PeerURLs, own) })
+	i := slices.IndexFunc(list, func(m listedMember) bool { return slices.Contains(m.PeerURLs, own) })
 	switch {
 	case i < 0:
 		return fmt.Errorf("%s is no member at %s; it can start once it is announced: etcdctl member add %s --learner --peer-urls=%s", o.Name, own, o.Name, own)
 	case id != 0:
 		former := o.DataDir + formerSuffix
-		o.Log.Info("putting the data of a former member aside", "member", hex(id), "now", hex(list[i].ID), "to", former)
+		o.Log.Info("putting the data of a former member aside", "member", hexID(id), "now", hexID(list[i].ID), "to", former)
 		if err := os.RemoveAll(former); err != nil {
 			return fmt.Errorf("making room for the data of a former member: %w", err)
 		}
@@ -87,19 +88,20 @@ func settle(o InitOptions, own string, id uint64, list []listed) error {
 		}
 	case len(list[i].ClientURLs) > 0:
 		return fmt.Errorf("%s (member %s) has run before and its data is gone; it must not vote again: etcdctl member remove %s, then announce it again",
-			o.Name, hex(list[i].ID), hex(list[i].ID))
+			o.Name, hexID(list[i].ID), hexID(list[i].ID))
 	}
 	return nil
 }
 
-func hex(id uint64) string { return strconv.FormatUint(id, 16) }
+func hexID(id uint64) string { return strconv.FormatUint(id, 16) }
 
-// addresses takes "a=http://...,b=http://..." apart into the named member's address and those of the others.
-func addresses(cluster, name string) (own string, peers []string) {
+// splitInitialCluster parses "a=http://...,b=http://..." into the peer URL of the named member and those of the others.
+func splitInitialCluster(cluster, name string) (own string, peers []string) {
 	for entry := range strings.SplitSeq(cluster, ",") {
-		switch who, url, _ := strings.Cut(entry, "="); {
+		member, url, _ := strings.Cut(entry, "=")
+		switch {
 		case url == "":
-		case who == name:
+		case member == name:
 			own = url
 		default:
 			peers = append(peers, url)
@@ -108,8 +110,8 @@ func addresses(cluster, name string) (own string, peers []string) {
 	return own, peers
 }
 
-// listed is a member as etcd tells its peers.
-type listed struct {
+// listedMember is an entry of the list that etcd serves to its peers at /members.
+type listedMember struct {
 	ID         uint64   `json:"id"`
 	PeerURLs   []string `json:"peerURLs"`
 	ClientURLs []string `json:"clientURLs"`
@@ -117,14 +119,14 @@ type listed struct {
 
 // askPeers returns the first member list that has a known member, or else any list. It retries for a while, since a
 // lagging peer may not know a new member yet. It fails when no peer answers.
-func askPeers(ctx context.Context, o InitOptions, peers []string, known func(listed) bool) ([]listed, error) {
+func askPeers(ctx context.Context, o InitOptions, peers []string, known func(listedMember) bool) ([]listedMember, error) {
 	secure, err := o.TLS.Config()
 	if err != nil {
 		return nil, err
 	}
-	var some []listed
+	var anyList []listedMember
 	failure := errors.New("there is no other member")
-	for began := o.Clock.Now(); len(peers) > 0 && o.Clock.Since(began) < askFor; {
+	for began := o.Clock.Now(); len(peers) > 0 && o.Clock.Since(began) < askPeersFor; {
 		for _, url := range peers {
 			list, err := membersAt(ctx, secure, url)
 			switch {
@@ -133,23 +135,24 @@ func askPeers(ctx context.Context, o InitOptions, peers []string, known func(lis
 			case slices.ContainsFunc(list, known):
 				return list, nil
 			default:
-				some = list
+				anyList = list
 			}
 		}
 		if !await.Sleep(ctx, o.Clock, statusTimeout) {
 			return nil, ctx.Err()
 		}
 	}
-	if some != nil {
-		return some, nil
+	if anyList != nil {
+		return anyList, nil
 	}
 	return nil, failure
 }
 
-func membersAt(ctx context.Context, secure *tls.Config, url string) ([]listed, error) {
+// membersAt reads the member list from a peer URL.
+func membersAt(ctx context.Context, secure *tls.Config, url string) ([]listedMember, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	var list []listed
+	var list []listedMember
 	if err := web.GetSmall(ctx, strings.TrimSuffix(url, "/")+"/members", secure, &list); err != nil {
 		return nil, fmt.Errorf("asking %s for the members: %w", url, err)
 	}

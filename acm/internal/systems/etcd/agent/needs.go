@@ -9,12 +9,12 @@ const (
 	transferLeader = agent.TransferLeader
 )
 
-// need is what the operator tells, with the parameters that a member has.
+// need is a need with the parameters that describe an etcd member.
 type need = agent.Need[parameters]
 
 type parameters struct {
 	Name    string `json:"name"`
 	PeerURL string `json:"peer_url"`
-	// ID of the member in hexadecimal; empty when the name tells enough.
+	// ID of the member in hexadecimal; empty if the subject's name identifies it.
 	ID string `json:"id"`
 }

@@ -167,7 +167,7 @@ func (c *cluster) until(what string, fits func([]member) bool) []member {
 	c.Log("waiting for", what)
 	var seen []member
 	require.NoError(c, wait.Until(c.Context(), what, func(ctx context.Context) (err error) {
-		if seen, err = new(preparer).observe(ctx, client); err == nil && !fits(seen) {
+		if seen, err = new(preparer).listMembers(ctx, client); err == nil && !fits(seen) {
 			return fmt.Errorf("the members are %+v", seen)
 		}
 		return err
@@ -229,7 +229,7 @@ func TestMembersOfARealClusterComeAndGoAsNeeded(t *testing.T) {
 func (c *cluster) comes(t *testing.T) {
 	c.publish([]need{join(3)}, 0, 1, 2)
 	list := c.until("a fourth member", func(m []member) bool { return len(m) == 4 })
-	require.NotZero(t, neverStarted(at(3, 2380), list), "it is a learner")
+	require.NotZero(t, unstartedLearnerAt(at(3, 2380), list), "it is a learner")
 	c.start(3, initialCluster(0, 1, 2, 3), "existing")
 	c.until("four voters", func(m []member) bool { return len(m) == 4 && votersUp(m) == 4 })
 	c.publish(nil, 0, 1, 2)
@@ -246,7 +246,7 @@ func (c *cluster) leadershipMoves(*testing.T) {
 func (c *cluster) leavesAndReturns(t *testing.T) {
 	list := c.until("four voters", func(m []member) bool { return votersUp(m) == 4 })
 	n := need{Action: removeMember, Subject: podName(3)}
-	n.Parameters.ID = hex(find(n, list).id)
+	n.Parameters.ID = hexID(findSubject(n, list).id)
 	c.publish([]need{n}, 0)
 	c.until("three members", func(m []member) bool { return len(m) == 3 })
 	<-c.exited[3].Exited
@@ -257,9 +257,9 @@ func (c *cluster) leavesAndReturns(t *testing.T) {
 	o := InitOptions{PodInfo: c.info(3), Name: podName(3), DataDir: c.data(3), Clock: clock.RealClock{}, Log: slog.New(slog.DiscardHandler)}
 	c.publish([]need{join(3)}, 0, 1, 2)
 	c.until("a learner", func(m []member) bool { return len(m) == 4 })
-	former, err := ownerOf(c.data(3))
+	former, err := memberIDOfData(c.data(3))
 	require.NoError(t, err)
-	require.Equal(t, n.Parameters.ID, hex(former))
+	require.Equal(t, n.Parameters.ID, hexID(former))
 	require.NoError(t, Init(t.Context(), o))
 	require.NoDirExists(t, c.data(3))
 	require.DirExists(t, c.data(3)+formerSuffix)

@@ -10,10 +10,11 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/agent"
 )
 
-// Act does from the ACM what needs no data directory. The pods are by address.
+// Act moves leadership or removes a member, from the ACM. pods has the name of the pod at each address.
 func Act(ctx context.Context, r agent.Remote, pods map[string]string) error {
+	isSupported := r.Need.Action == transferLeader || r.Need.Action == removeMember
 	switch {
-	case r.Undo || r.Need.Action != transferLeader && r.Need.Action != removeMember:
+	case r.Undo || !isSupported:
 		return r.UnknownAction()
 	case len(pods) == 0:
 		return errors.New("no pod runs")
@@ -23,8 +24,8 @@ func Act(ctx context.Context, r agent.Remote, pods map[string]string) error {
 	a.dial = func(ctx context.Context, address string) (net.Conn, error) {
 		return r.Secrets.Dial(ctx, "tcp", address, r.Application.Namespace, "h2")
 	}
-	_, err := a.act(ctx, func(members []member) step {
-		return decide(need{Action: r.Need.Action, Subject: r.Need.Subject, Parameters: parameters{ID: r.Parameter("id")}}, members)
+	_, err := a.observeAndAct(ctx, func(members []member) step {
+		return decideStep(need{Action: r.Need.Action, Subject: r.Need.Subject, Parameters: parameters{ID: r.Parameter("id")}}, members)
 	})
 	return err
 }

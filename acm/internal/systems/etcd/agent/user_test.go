@@ -26,19 +26,19 @@ func TestWithAuthenticationOnTheAgentLogsIn(t *testing.T) {
 
 	secrets := t.TempDir()
 	agent := &preparer{o: Options{Secrets: credentials.Folder{Dir: secrets}}}
-	anonymous, err := agent.connect([]string{at(0, 2379)})
+	anonymous, err := agent.newClient([]string{at(0, 2379)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, anonymous.Close()) }()
-	_, err = new(preparer).observe(t.Context(), anonymous)
+	_, err = new(preparer).listMembers(t.Context(), anonymous)
 	require.ErrorContains(t, err, "user name is empty")
 
 	for key, text := range map[string]string{"username": "root\n", "password": "secret\n"} {
 		require.NoError(t, os.WriteFile(filepath.Join(secrets, key), []byte(text), 0o600))
 	}
-	user, err := agent.connect([]string{at(0, 2379)})
+	user, err := agent.newClient([]string{at(0, 2379)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, user.Close()) }()
-	members, err := new(preparer).observe(t.Context(), user)
+	members, err := new(preparer).listMembers(t.Context(), user)
 	require.NoError(t, err)
 	require.Len(t, members, 1)
 	require.True(t, members[0].answers)

@@ -11,19 +11,19 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// A write-ahead log of etcd is a list of records: eight bytes of length, the highest of which tells of padding, and a
+// A write-ahead log of etcd is a list of records: eight bytes of length, the highest of which encodes the padding, and a
 // message {1: type, 2: crc, 3: data}. Every file begins with a checksum and, of type 1, the metadata {1: member id, 2:
 // cluster id} (go.etcd.io/etcd/server/v3/storage/wal).
 const (
 	frameLength  = 8
 	metadataType = 1
-	// firstRecords is how many records are looked at, and maxOfOne how many bytes one of them may have.
-	firstRecords = 4
-	maxOfOne     = 1 << 16
+	// firstRecords is how many records are read, and maxRecordBytes how long one of them may be.
+	firstRecords   = 4
+	maxRecordBytes = 1 << 16
 )
 
-// ownerOf reads from etcd's data directory which member wrote it; 0 when there is no data.
-func ownerOf(dir string) (uint64, error) {
+// memberIDOfData returns the ID of the member that wrote etcd's data directory, or 0 if there is no data.
+func memberIDOfData(dir string) (uint64, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal"))
 	if err != nil || len(files) == 0 {
 		return 0, err
@@ -38,7 +38,8 @@ func ownerOf(dir string) (uint64, error) {
 		if err != nil {
 			return 0, fmt.Errorf("reading etcd's log %s: %w", files[0], err)
 		}
-		if kind, _ := protowire.ConsumeVarint(fieldOf(record, 1, protowire.VarintType)); kind == metadataType {
+		kind, _ := protowire.ConsumeVarint(fieldOf(record, 1, protowire.VarintType))
+		if kind == metadataType {
 			metadata, _ := protowire.ConsumeBytes(fieldOf(record, 3, protowire.BytesType))
 			id, _ := protowire.ConsumeVarint(fieldOf(metadata, 1, protowire.VarintType))
 			return id, nil
@@ -47,17 +48,19 @@ func ownerOf(dir string) (uint64, error) {
 	return 0, fmt.Errorf("reading etcd's log %s: it does not tell whose it is", files[0])
 }
 
+// nextRecord reads one record, and returns its message without the padding.
 func nextRecord(r io.Reader) ([]byte, error) {
 	var frame [frameLength]byte
 	if _, err := io.ReadFull(r, frame[:]); err != nil {
 		return nil, err
 	}
 	field := binary.LittleEndian.Uint64(frame[:])
-	size, padding := field&^(0xff<<56), uint64(0)
+	size := field &^ (0xff << 56)
+	padding := uint64(0)
 	if field>>63 == 1 {
 		padding = field >> 56 & 7
 	}
-	if size == 0 || size > maxOfOne {
+	if size == 0 || size > maxRecordBytes {
 		return nil, errors.New("it is no such log")
 	}
 	record := make([]byte, size+padding)

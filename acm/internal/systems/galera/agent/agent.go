@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,11 +27,11 @@ import (
 )
 
 const (
-	// peerTimeout is how long another member may take to answer before it cannot be told whether it runs.
+	// peerTimeout is how long another member may take to answer. After that it is unknown whether it runs.
 	peerTimeout = time.Second
-	// askAfter is how long a member waits before it asks to begin the cluster, and between two tries: longer than the
-	// pod of one that goes before it takes to be recreated.
-	askAfter = 10 * time.Second
+	// askToBeginAfter is how long a member waits before it asks to begin the cluster, and between two tries. It is longer than
+	// recreating a pod takes, so that a member that is further ahead is back in time.
+	askToBeginAfter = 10 * time.Second
 	// headerTimeout keeps a silent client from holding a connection.
 	headerTimeout = 5 * time.Second
 	// stateFile is where Galera writes what it knows of the data.
@@ -41,7 +42,7 @@ const (
 type Options struct {
 	// Server is the command that runs the member.
 	Server []string
-	// Pod is this one's name.
+	// Pod is the name of the agent's own pod.
 	Pod string
 	// DataDir of the server.
 	DataDir string
@@ -52,7 +53,7 @@ type Options struct {
 	PodInfo string
 	// FirstSQL is a file that the server runs when it begins a cluster without data; it may be empty.
 	FirstSQL string
-	// Evict asks for this Pod to be recreated. It may be refused for now, which is no error.
+	// Evict requests that this Pod be recreated. A refusal for now is no error.
 	Evict func(context.Context) error
 	Clock clock.WithTicker
 	Log   *slog.Logger
@@ -60,8 +61,8 @@ type Options struct {
 	ports client.Ports
 }
 
-// Await returns the command that starts the member rightly, once there is one. It fails when ctx ends or the agent
-// cannot work.
+// Await waits until the member can safely join or begin a cluster, and returns the command that starts it. It fails when ctx ends or
+// the agent cannot work.
 func Await(ctx context.Context, o Options) ([]string, error) {
 	if err := os.MkdirAll(o.DataDir, 0o750); err != nil {
 		return nil, fmt.Errorf("creating the data directory: %w", err)
@@ -70,43 +71,46 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.ports, err = client.PortsOf(annotations, "", client.SQLPort); err != nil {
+	o.ports, err = client.PortsOf(annotations, "", client.SQLPort)
+	if err != nil {
 		return nil, err
 	}
 	if err := o.setAsideUnfinished(); err != nil {
 		return nil, err
 	}
 	log := agent.NewLog(o.Log)
-	report := o.recover(ctx)
+	report := o.recoverPosition(ctx)
 	report.Pod = o.Pod
 	log.InfoIfChanged("position", "recovered how far the data is", "position", report.Position, "trouble", report.LastError)
-	stop, err := o.tell(report)
+	stop, err := o.serveReport(report)
 	if err != nil {
 		return nil, err
 	}
 	defer stop()
 	tick := o.Clock.NewTicker(time.Second)
 	defer tick.Stop()
-	alone := o.Clock.Now() // since when no other member could begin, or when this one last asked
-	var joiners queue
+	alone := o.Clock.Now() // since when no other member could begin the cluster, or when this one last asked to
+	var joiners joinQueue
 	for {
-		if annotations, err = agent.Annotations(o.PodInfo); err != nil {
+		annotations, err = agent.Annotations(o.PodInfo)
+		if err != nil {
 			return nil, err
 		}
-		peers := o.look(ctx)
-		do, why := decide(report, annotations["galera-bootstrap"], peers)
+		peers := o.probePeers(ctx)
+		do, why := decideStart(report, annotations["galera-bootstrap"], peers)
 		if first := joiners.waitsFor(o.Pod, peers, o.Clock.Now()); len(first) > 0 {
-			do, why = wait, "a member runs, and others join it before this one: "+strings.Join(first, ", ")
+			do = wait
+			why = "a member runs, and others join it before this one: " + strings.Join(first, ", ")
 		}
 		log.InfoIfChanged("next", "decided", "next", string(do), "why", why)
 		switch {
 		case do == join:
-			return o.joining(report.Position, peers), nil
+			return o.joinCommand(report.Position, peers), nil
 		case do == begin:
-			return o.beginning(ctx, *report.Position)
+			return o.prepareBootstrap(ctx, *report.Position)
 		case do != askToBegin:
 			alone = o.Clock.Now()
-		case o.Clock.Since(alone) >= askAfter:
+		case o.Clock.Since(alone) >= askToBeginAfter:
 			alone = o.Clock.Now()
 			if err := o.Evict(ctx); err != nil {
 				log.InfoIfChanged("asking", "cannot ask to begin the cluster", "error", err.Error())
@@ -120,48 +124,48 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 	}
 }
 
-// recover lets the server find out how far the data is. A directory without tables is no data, and neither is one that
-// Galera has given up.
-func (o Options) recover(ctx context.Context) client.Report {
+// recoverPosition runs the server with --wsrep-recover, and reports the position of the data. A directory without tables counts as
+// no data, and so does an incomplete copy.
+func (o Options) recoverPosition(ctx context.Context) client.Report {
 	_, err := os.Stat(filepath.Join(o.DataDir, "ibdata1"))
-	if errors.Is(err, os.ErrNotExist) || o.givenUp() {
+	if errors.Is(err, os.ErrNotExist) || o.hasIncompleteCopy() {
 		return client.Report{Position: &client.Position{UUID: client.NoHistory, Seqno: -1}}
 	}
 	// Without an address the server refuses to work, though it does not use it here. It would take clients for a
 	// moment, and other agents would take it for a member that runs.
-	out, err := o.run(ctx, o.Server[0], "--wsrep-cluster-address="+o.ports.ClusterAddress(o.Address), "--wsrep-recover", "--disable-log-error", "--skip-networking")
-	position, unread := client.Recovered(out)
-	if err := errors.Join(err, unread); err != nil {
+	out, err := o.runWithServerArgs(ctx, o.Server[0], "--wsrep-cluster-address="+o.ports.ClusterAddress(o.Address), "--wsrep-recover", "--disable-log-error", "--skip-networking")
+	position, parseErr := client.Recovered(out)
+	if err := errors.Join(err, parseErr); err != nil {
 		return client.Report{LastError: err.Error()}
 	}
 	return client.Report{Position: &position}
 }
 
-var historyNamed = regexp.MustCompile(`(?m)^uuid:\s*([0-9a-fA-F-]{36})`)
+var historyUUID = regexp.MustCompile(`(?m)^uuid:\s*([0-9a-fA-F-]{36})`)
 
-// givenUp says whether grastate.dat names no history. That happens during a full copy of another member's data, and
+// hasIncompleteCopy reports whether grastate.dat names no history. That happens during a full copy of another member's data, and
 // after an interrupted copy. The server still recovers a position then, but tables are missing. Without the file, as in
 // a restored backup, the data counts.
-func (o Options) givenUp() bool {
+func (o Options) hasIncompleteCopy() bool {
 	state, err := os.ReadFile(filepath.Join(o.DataDir, stateFile))
 	if err != nil {
 		return false
 	}
-	named := historyNamed.FindSubmatch(state)
+	named := historyUUID.FindSubmatch(state)
 	return named == nil || string(named[1]) == client.NoHistory
 }
 
-// run runs a program with the server's own arguments and more, and gives what it printed.
-func (o Options) run(ctx context.Context, program string, more ...string) (string, error) {
-	out, err := exec.CommandContext(ctx, program, append(o.Server[1:len(o.Server):len(o.Server)], more...)...).CombinedOutput()
+// runWithServerArgs runs a binary with the server's own arguments and more, and returns its output.
+func (o Options) runWithServerArgs(ctx context.Context, binary string, more ...string) (string, error) {
+	out, err := exec.CommandContext(ctx, binary, slices.Concat(o.Server[1:], more)...).CombinedOutput()
 	if err != nil {
-		return string(out), fmt.Errorf("running %s %s: %w: %s", program, strings.Join(more, " "), err, out[max(0, len(out)-500):])
+		return string(out), fmt.Errorf("running %s %s: %w: %s", binary, strings.Join(more, " "), err, out[max(0, len(out)-500):])
 	}
 	return string(out), nil
 }
 
-// tell serves the report until stopped.
-func (o Options) tell(r client.Report) (stop func(), err error) {
+// serveReport serves the report over HTTP on the agent's port, until stop is called.
+func (o Options) serveReport(r client.Report) (stop func(), err error) {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return nil, fmt.Errorf("writing the report: %w", err)
@@ -181,8 +185,8 @@ func (o Options) tell(r client.Report) (stop func(), err error) {
 	return func() { _ = server.Close() }, nil
 }
 
-// look sees all other members, by address.
-func (o Options) look(ctx context.Context) map[string]peer {
+// probePeers returns the state of all other members, by address.
+func (o Options) probePeers(ctx context.Context) map[string]peer {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	peers := map[string]peer{}
@@ -191,13 +195,14 @@ func (o Options) look(ctx context.Context) map[string]peer {
 	for _, host := range o.Peers {
 		seen.Go(func() {
 			addresses, err := net.DefaultResolver.LookupHost(ctx, host)
-			var unknown *net.DNSError
-			if err != nil && !(errors.As(err, &unknown) && unknown.IsNotFound) {
+			dnsErr, isDNSErr := errors.AsType[*net.DNSError](err)
+			notFound := isDNSErr && dnsErr.IsNotFound
+			if err != nil && !notFound {
 				addresses = []string{host} // which cannot be reached, so it stays unknown
 			}
 			for _, address := range addresses {
 				if address != o.Address {
-					p := lookAt(ctx, address, o.ports)
+					p := probePeer(ctx, address, o.ports)
 					mu.Lock()
 					peers[address] = p
 					mu.Unlock()
@@ -209,37 +214,42 @@ func (o Options) look(ctx context.Context) map[string]peer {
 	return peers
 }
 
-// lookAt tells a running member from a joining member, which takes no clients yet. Two joining members would wait for
-// each other for ever.
-func lookAt(ctx context.Context, address string, ports client.Ports) peer {
+// probePeer returns the state of the member at the address, from its open ports and its agent's report. A joining member takes no
+// clients yet, and does not count as running: two joining members would wait for each other for ever.
+func probePeer(ctx context.Context, address string, ports client.Ports) peer {
 	at := func(port int) string { return net.JoinHostPort(address, strconv.Itoa(port)) }
-	serves, inGroup := ask.Listens(ctx, at(ports.SQL)), ask.Listens(ctx, at(ports.Group))
-	p := peer{runs: serves == nil, off: errors.Is(serves, syscall.ECONNREFUSED) && errors.Is(inGroup, syscall.ECONNREFUSED)}
-	p.joins = !p.runs && inGroup == nil
+	sqlErr := ask.Listens(ctx, at(ports.SQL))
+	groupErr := ask.Listens(ctx, at(ports.Group))
+	p := peer{
+		runs:  sqlErr == nil,
+		off:   errors.Is(sqlErr, syscall.ECONNREFUSED) && errors.Is(groupErr, syscall.ECONNREFUSED),
+		joins: sqlErr != nil && groupErr == nil,
+	}
 	if r, err := client.Ask(ctx, at(ports.Agent)); err == nil {
-		p.pod, p.position = r.Pod, r.Position
+		p.pod = r.Pod
+		p.position = r.Position
 	}
 	return p
 }
 
-// joining is the command for a member that joins those that run. Without a position it takes a full copy.
-func (o Options) joining(own *client.Position, peers map[string]peer) []string {
+// joinCommand returns the command for a member that joins the running ones. Without a position the member takes a full copy.
+func (o Options) joinCommand(own *client.Position, peers map[string]peer) []string {
 	var running []string
 	for address, p := range peers {
 		if p.runs {
 			running = append(running, address)
 		}
 	}
-	args := append(o.Server[:len(o.Server):len(o.Server)], "--wsrep-cluster-address="+o.ports.ClusterAddress(running...))
+	args := append(slices.Clip(o.Server), "--wsrep-cluster-address="+o.ports.ClusterAddress(running...))
 	if own != nil && !own.Empty() {
 		args = append(args, "--wsrep-start-position="+own.String())
 	}
 	return args
 }
 
-// beginning prepares the data and gives the command for a member that begins the cluster.
-func (o Options) beginning(ctx context.Context, own client.Position) ([]string, error) {
-	args := append(o.Server[:len(o.Server):len(o.Server)], "--wsrep-cluster-address="+o.ports.ClusterAddress(o.Address), "--wsrep-new-cluster")
+// prepareBootstrap prepares the data, and returns the command for a member that begins the cluster.
+func (o Options) prepareBootstrap(ctx context.Context, own client.Position) ([]string, error) {
+	args := append(slices.Clip(o.Server), "--wsrep-cluster-address="+o.ports.ClusterAddress(o.Address), "--wsrep-new-cluster")
 	if !own.Empty() {
 		return append(args, "--wsrep-start-position="+own.String()), allowBootstrap(filepath.Join(o.DataDir, stateFile), own)
 	}
@@ -249,8 +259,8 @@ func (o Options) beginning(ctx context.Context, own client.Position) ([]string, 
 	return args, o.createTables(ctx)
 }
 
-// allowBootstrap tells the server that this member may begin the cluster: it refuses one that was not the last to
-// leave. A restored backup has no such file, and is not refused.
+// allowBootstrap sets safe_to_bootstrap in grastate.dat. Without that, the server refuses to begin a cluster unless this member was the
+// last to leave. A restored backup has no such file, and is not refused.
 func allowBootstrap(file string, own client.Position) error {
 	text := fmt.Sprintf("# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   -1\nsafe_to_bootstrap: 1\n", own.UUID)
 	_, err := os.Stat(file)

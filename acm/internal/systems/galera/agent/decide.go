@@ -14,11 +14,11 @@ const First = "new"
 
 // peer is another member as seen from here.
 type peer struct {
-	// runs: its server takes clients. off: it does not run for sure. Neither: it starts, or it cannot be told.
+	// runs is true if its server takes clients, and off if it certainly does not run. If both are false, it starts or is unknown.
 	runs, off bool
-	// joins: its server listens for the group, and takes no clients yet.
+	// joins is true if its server listens on the group port, and takes no clients yet.
 	joins bool
-	// pod and position as its agent tells; nil when it does not.
+	// pod and position come from its agent's report. They are empty without one.
 	pod      string
 	position *client.Position
 }
@@ -38,18 +38,19 @@ const (
 	wait verb = "wait"
 )
 
-// decide says what to do and why. A member whose position could not be recovered can only join. bootstrap is the
+// decideStart returns what to do next, and why. A member whose position could not be recovered can only join. bootstrap is the
 // annotation's value. peers are by address.
-func decide(me client.Report, bootstrap string, peers map[string]peer) (verb, string) {
+func decideStart(me client.Report, bootstrap string, peers map[string]peer) (verb, string) {
 	own := me.Position
 	var unsure, ahead []string
 	for _, address := range slices.Sorted(maps.Keys(peers)) {
-		switch p := peers[address]; {
+		p := peers[address]
+		switch {
 		case p.runs:
 			return join, "a member runs at " + address
 		case !p.off:
 			unsure = append(unsure, address)
-		case own != nil && p.position != nil && (further(*p.position, *own) || !further(*own, *p.position) && p.pod < me.Pod):
+		case p.goesBefore(me):
 			ahead = append(ahead, address+" at "+p.position.String())
 		}
 	}
@@ -66,6 +67,18 @@ func decide(me client.Report, bootstrap string, peers map[string]peer) (verb, st
 	return begin, "it was ordered, and no member runs"
 }
 
+// goesBefore reports whether the peer should begin the cluster in place of this member: its data is ahead, or equal and its pod's
+// name sorts first. It returns false if either position is unknown.
+func (p peer) goesBefore(me client.Report) bool {
+	if me.Position == nil || p.position == nil {
+		return false
+	}
+	if isAheadOf(*p.position, *me.Position) {
+		return true
+	}
+	return !isAheadOf(*me.Position, *p.position) && p.pod < me.Pod
+}
+
 // bootstrapFor returns the annotation's value that lets a member with this position begin.
 func bootstrapFor(p client.Position) string {
 	if p.Empty() {
@@ -74,8 +87,8 @@ func bootstrapFor(p client.Position) string {
 	return p.String()
 }
 
-// further says whether a has more than b.
-func further(a, b client.Position) bool {
+// isAheadOf reports whether position a has more data than b.
+func isAheadOf(a, b client.Position) bool {
 	if a.Empty() || b.Empty() {
 		return !a.Empty() && b.Empty()
 	}

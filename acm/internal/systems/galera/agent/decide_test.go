@@ -52,7 +52,7 @@ func TestHowAMemberStarts(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			do, why := decide(client.Report{Pod: "db-1", Position: c.own}, c.bootstrap, c.peers)
+			do, why := decideStart(client.Report{Pod: "db-1", Position: c.own}, c.bootstrap, c.peers)
 			require.Equal(t, c.want, do, why)
 			require.Contains(t, why, c.why)
 		})
@@ -69,7 +69,7 @@ func TestTheFirstTablesAreMadeWithWhatTheImageHas(t *testing.T) {
 	} {
 		script := "#!/bin/sh\necho " + c.program + ` "$@" > ` + ran + "\n"
 		require.NoError(t, os.WriteFile(filepath.Join(programs, c.program), []byte(script), 0o755))
-		args, err := o.beginning(t.Context(), client.Position{})
+		args, err := o.prepareBootstrap(t.Context(), client.Position{})
 		require.NoError(t, err)
 		require.Equal(t, []string{"mysqld", "--x", "--wsrep-cluster-address=gcomm://10.0.0.1", "--wsrep-new-cluster", "--init-file=first.sql"}, args)
 		text, err := os.ReadFile(ran)
@@ -86,13 +86,13 @@ func TestAMemberThatTakesNoClientsNeitherRunsNorIsOff(t *testing.T) {
 		require.NoError(t, err)
 		return l
 	}
-	require.Equal(t, peer{off: true}, lookAt(t.Context(), address, usual))
+	require.Equal(t, peer{off: true}, probePeer(t.Context(), address, usual))
 	group := listen(usual.Group)
 	defer func() { _ = group.Close() }()
-	require.Equal(t, peer{joins: true}, lookAt(t.Context(), address, usual))
+	require.Equal(t, peer{joins: true}, probePeer(t.Context(), address, usual))
 	clients := listen(usual.SQL)
 	defer func() { _ = clients.Close() }()
-	require.Equal(t, peer{runs: true}, lookAt(t.Context(), address, usual))
+	require.Equal(t, peer{runs: true}, probePeer(t.Context(), address, usual))
 }
 
 // Where it looks nobody listens, and a second cluster would begin beside the first one.
@@ -120,10 +120,10 @@ func TestCommandsSayWhereToStartFrom(t *testing.T) {
 	require.NoError(t, os.WriteFile(state, []byte("uuid: "+history+"\nseqno: 138\nsafe_to_bootstrap: 0\n"), 0o640))
 	o := Options{Server: []string{"mariadbd", "--x"}, DataDir: dir, Address: "10.0.0.1", ports: usual}
 	peers := map[string]peer{"10.0.0.2": {runs: true}, "10.0.0.3": {off: true}}
-	require.Equal(t, []string{"mariadbd", "--x", "--wsrep-cluster-address=gcomm://10.0.0.2", "--wsrep-start-position=" + history + ":7"}, o.joining(at(7), peers))
-	require.Equal(t, []string{"mariadbd", "--x", "--wsrep-cluster-address=gcomm://10.0.0.2"}, o.joining(none(), peers), "it takes a full copy")
-	require.Equal(t, []string{"mariadbd", "--x", "--wsrep-cluster-address=gcomm://10.0.0.2"}, o.joining(nil, peers))
-	args, err := o.beginning(t.Context(), *at(148))
+	require.Equal(t, []string{"mariadbd", "--x", "--wsrep-cluster-address=gcomm://10.0.0.2", "--wsrep-start-position=" + history + ":7"}, o.joinCommand(at(7), peers))
+	require.Equal(t, []string{"mariadbd", "--x", "--wsrep-cluster-address=gcomm://10.0.0.2"}, o.joinCommand(none(), peers), "it takes a full copy")
+	require.Equal(t, []string{"mariadbd", "--x", "--wsrep-cluster-address=gcomm://10.0.0.2"}, o.joinCommand(nil, peers))
+	args, err := o.prepareBootstrap(t.Context(), *at(148))
 	require.NoError(t, err)
 	require.Equal(t, []string{
 		"mariadbd", "--x", "--wsrep-cluster-address=gcomm://10.0.0.1", "--wsrep-new-cluster", "--wsrep-start-position=" + history + ":148",
@@ -133,7 +133,7 @@ func TestCommandsSayWhereToStartFrom(t *testing.T) {
 	require.Contains(t, string(text), "safe_to_bootstrap: 1")
 	require.Contains(t, string(text), "uuid:    "+history)
 	require.NoError(t, os.Remove(state))
-	_, err = o.beginning(t.Context(), *at(148))
+	_, err = o.prepareBootstrap(t.Context(), *at(148))
 	require.NoError(t, err, "a backup was restored")
 }
 
@@ -177,12 +177,12 @@ func TestHowFarTheDataIsTheServerTellsUnlessGaleraHasGivenItUp(t *testing.T) {
 				require.NoError(t, os.WriteFile(filepath.Join(o.DataDir, name), []byte(text), mode))
 			}
 			write("server", "#!/bin/sh\n"+c.server+"\n", 0o755)
-			require.Equal(t, none(), o.recover(t.Context()).Position, "there are no tables")
+			require.Equal(t, none(), o.recoverPosition(t.Context()).Position, "there are no tables")
 			write("ibdata1", "", 0o600)
 			if c.state != "-" {
 				write(stateFile, c.state, 0o600)
 			}
-			r := o.recover(t.Context())
+			r := o.recoverPosition(t.Context())
 			require.Equal(t, c.want, r.Position)
 			require.Equal(t, c.want == nil, r.LastError != "")
 		})

@@ -6,26 +6,27 @@ import (
 	"time"
 )
 
-// headStart is how long a member waits for each one that joins before it. Asking for data takes that one seconds.
-// Receiving them may take hours, or never end, and is not waited for.
+// headStart is how long a member waits for each member that joins before it. That member needs seconds to request its data.
+// Receiving the data may take hours, or never end, and is not waited for.
 const headStart = 30 * time.Second
 
-// queue lets members join one after another, by name.
+// joinQueue lets members join one after another, by name.
 //
 // Galera 26.4 goes wrong when a second member enters the group before the first has been given a donor. The first does
 // not note the new membership. As the second's donor it then ends the transfer too early, and the second hangs with
 // "IST didn't contain all write sets".
-type queue struct {
-	// before are the addresses of those that go first. They are remembered, because nothing listens there between the
+type joinQueue struct {
+	// before has the addresses of the members that join first. They are remembered, because nothing listens there between the
 	// end of the agent and the start of the server.
 	before map[string]bool
-	// since when the queue has not moved; zero while no member runs.
+	// since is when the queue last moved; zero while no member runs.
 	since time.Time
 }
 
-// waitsFor takes note of the peers, and gives the addresses of those that have to join before this pod does.
-func (q *queue) waitsFor(pod string, peers map[string]peer, now time.Time) []string {
-	before, runs := map[string]bool{}, false
+// waitsFor updates the queue from the peers, and returns the addresses of those that must join before this pod.
+func (q *joinQueue) waitsFor(pod string, peers map[string]peer, now time.Time) []string {
+	before := map[string]bool{}
+	runs := false
 	for address, p := range peers {
 		switch {
 		case p.runs:

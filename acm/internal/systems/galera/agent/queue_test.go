@@ -39,7 +39,7 @@ func TestMembersJoinOneAfterAnother(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var q queue
+			var q joinQueue
 			for _, l := range looks {
 				got := q.waitsFor("db-2", map[string]peer{"a": l.a, "b": l.b, "c": l.c}, time.Unix(l.second, 0))
 				require.Equal(t, l.want, fmt.Sprint(got), "after %d s", l.second)

@@ -19,11 +19,12 @@ const (
 // Ports of a member. All members of a cluster have the same ones: the agents ask each other there.
 type Ports struct{ SQL, Group, Agent int }
 
-// PortsOf reads a pod's annotations assent.dev/galera-port, galera-group-port and galera-agent-port. The prefix is what
-// their names begin with in the map, and sql the port of a server without the first one.
+// PortsOf reads a pod's annotations assent.dev/galera-port, galera-group-port and galera-agent-port. prefix is what their keys begin
+// with in the map, and sql is the default for the first one.
 func PortsOf(annotations map[string]string, prefix string, sql int) (Ports, error) {
 	ports := Ports{SQL: sql, Group: GroupPort, Agent: Port}
-	for name, port := range map[string]*int{"galera-port": &ports.SQL, "galera-group-port": &ports.Group, "galera-agent-port": &ports.Agent} {
+	byAnnotation := map[string]*int{"galera-port": &ports.SQL, "galera-group-port": &ports.Group, "galera-agent-port": &ports.Agent}
+	for name, port := range byAnnotation {
 		text, set := annotations[prefix+name]
 		if !set {
 			continue
@@ -37,8 +38,7 @@ func PortsOf(annotations map[string]string, prefix string, sql int) (Ports, erro
 	return ports, nil
 }
 
-// ClusterAddress is the setting wsrep_cluster_address that finds members at these IP addresses. One of IPv6 is written
-// as in any URL.
+// ClusterAddress returns the value of wsrep_cluster_address for members at these IP addresses. An IPv6 address gets brackets and a port.
 func (p Ports) ClusterAddress(addresses ...string) string {
 	hosts := make([]string, 0, len(addresses))
 	for _, address := range addresses {

@@ -19,13 +19,13 @@ type Position struct {
 	Seqno int64  `json:"seqno"`
 }
 
-// Empty says whether there is no data. A history without a number is none either.
+// Empty reports whether there is no data. A history without a sequence number also counts as none.
 func (p Position) Empty() bool { return p.UUID == "" || p.UUID == NoHistory || p.Seqno < 0 }
 
-// String is the position as Galera writes it.
+// String formats the position as Galera does.
 func (p Position) String() string { return fmt.Sprintf("%s:%d", p.UUID, p.Seqno) }
 
-// recovered is how MariaDB says it; MySQL writes [WSREP] in place of WSREP:
+// recovered matches the log line with the position. MariaDB writes "WSREP:", and MySQL "[WSREP]".
 var recovered = regexp.MustCompile(`(?:WSREP:|\[WSREP\]) Recovered position:\s*([0-9a-fA-F-]{36}):(-?\d+)`)
 
 // Recovered finds the position in what the server prints with --wsrep-recover.
