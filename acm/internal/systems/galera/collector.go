@@ -111,7 +111,7 @@ func (c *Collector) readStatus(ctx context.Context, address string) (map[string]
 	status := map[string]string{}
 	for _, query := range statusQueries {
 		if err := readVariables(ctx, db.DB, query, status); err != nil {
-			return nil, db.Why(err)
+			return nil, db.Cause(err)
 		}
 	}
 	for option := range strings.SplitSeq(status["wsrep_provider_options"], ";") {

@@ -12,14 +12,14 @@ import (
 const (
 	// maxReply is how many bytes one reply may have. A partition with three replicas takes 42 in the largest one.
 	maxReply = 4 << 20
-	// costOfByte is high since the library makes a map of any three bytes that are an unknown tagged field. It does check each declared
-	// count against the bytes that are left, and no reply is recursive.
+	// costOfByte is the memory that a byte of a reply may take. It is high since the library creates a map for any three bytes that are an
+	// unknown tagged field. The library does check each declared count against the bytes that are left, and no reply is recursive.
 	costOfByte = 48
 )
 
-// charged spends the collection's allowance on each reply before the library allocates it. A reply begins with its length (Kafka's
-// protocol guide, "Common Request and Response Structure").
-func (c *client) charged(conn net.Conn) net.Conn {
+// chargeReplies returns a connection that charges the collection's memory allowance for each reply, before the library allocates it.
+// A reply begins with its length (Kafka's protocol guide, "Common Request and Response Structure").
+func (c *client) chargeReplies(conn net.Conn) net.Conn {
 	frames := &bound.Frames{Length: func(h bound.Header) (int, error) {
 		size := binary.BigEndian.Uint32(h[:])
 		if size > maxReply {
@@ -30,7 +30,8 @@ func (c *client) charged(conn net.Conn) net.Conn {
 	return bound.Conn(conn, frames.Scan)
 }
 
-// checkTopic bounds the name, which facts repeat for each partition, and the lists that are compared with each other.
+// checkTopic fails if the topic's name is too long, since facts repeat it for each partition. It also fails if a partition has too many
+// replicas, since those lists are compared with each other.
 func checkTopic(t kmsg.MetadataResponseTopic) error {
 	for _, p := range t.Partitions {
 		if err := bound.Members(len(p.Replicas), len(p.ISR)); err != nil {

@@ -23,7 +23,7 @@ func TestClient(t *testing.T) {
 				return append(reply, make([]byte, 4+size-len(reply))...)
 			}))}, "", credentials.Folder{})
 			defer c.Close()
-			return c.learn(t.Context())
+			return c.loadAPIVersions(t.Context())
 		}
 		require.NoError(t, learn(maxReply))
 		require.ErrorContains(t, learn(maxReply+1), "size 4194305 > limit 4194304")

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,26 +24,27 @@ import (
 
 const (
 	minInSync = "min.insync.replicas"
-	// controllerEndpoint says that a request is meant for a controller (KIP-919).
+	// controllerEndpoint is the EndpointType of a request to a controller (KIP-919).
 	controllerEndpoint = 2
 )
 
 // client talks to the process at one address, whatever addresses the cluster advertises.
 type client struct {
 	*kgo.Client
-	// send fails if no client could be made.
+	// send sends one request. It always fails if the library's client could not be created.
 	send func(context.Context, kmsg.Request) (kmsg.Response, error)
-	// answers are the keys of the requests that the process knows; nil before it was asked.
-	answers map[int16]bool
-	// stuck says that a question was given up: on this connection the next one would wait behind it.
+	// supportedKeys has the API keys that the process supports; nil before loadAPIVersions.
+	supportedKeys map[int16]bool
+	// stuck is true after a request has failed or was abandoned. The next request on this connection might wait behind it.
 	stuck atomic.Bool
 	// allowance is that of the latest collection: connections outlive it.
 	allowance atomic.Pointer[memory.Allowance]
 }
 
+// newClient returns a client for one listener. If the settings or credentials are invalid, each request returns that error.
 func newClient(l listener, namespace string, secrets credentials.Folder) *client {
 	c := &client{}
-	encrypted, login, err := l.shows(secrets)
+	encrypted, login, err := l.securityNeeds(secrets)
 	options := []kgo.Opt{
 		kgo.SeedBrokers(l.address), kgo.DisableClientMetrics(), kgo.ClientID("assent"),
 		kgo.BrokerMaxReadBytes(maxReply), kgo.FetchMaxBytes(maxReply), // the library wants the second to fit into the first
@@ -57,15 +57,16 @@ func newClient(l listener, namespace string, secrets credentials.Folder) *client
 			if err != nil {
 				return nil, err
 			}
-			return c.charged(conn), nil
+			return c.chargeReplies(conn), nil
 		}),
 	}
-	user, err1 := secrets.Text("username")
-	mechanism, err2 := secrets.Text("mechanism")
+	user, userErr := secrets.Text("username")
+	mechanism, mechanismErr := secrets.Text("mechanism")
 	if login && user != "" {
-		options = append(options, kgo.SASL(mechanisms(secrets, mechanism, encrypted)...))
+		options = append(options, kgo.SASL(saslMechanisms(secrets, mechanism, encrypted)...))
 	}
-	if err = errors.Join(err, err1, err2); err == nil {
+	err = errors.Join(err, userErr, mechanismErr)
+	if err == nil {
 		c.Client, err = kgo.NewClient(options...)
 	}
 	c.send = func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
@@ -77,8 +78,8 @@ func newClient(l listener, namespace string, secrets credentials.Folder) *client
 	return c
 }
 
-// mechanisms returns the configured SASL mechanism, or all that are tried in turn. PLAIN is used only over TLS.
-func mechanisms(secrets credentials.Folder, wanted string, encrypted bool) []sasl.Mechanism {
+// saslMechanisms returns the configured SASL mechanism, or all that are tried in turn. PLAIN is used only over TLS.
+func saslMechanisms(secrets credentials.Folder, wanted string, encrypted bool) []sasl.Mechanism {
 	login := func(context.Context) (scram.Auth, error) {
 		user, password, err := secrets.Login("")
 		return scram.Auth{User: user, Pass: password}, err
@@ -93,7 +94,7 @@ func mechanisms(secrets credentials.Folder, wanted string, encrypted bool) []sas
 	return slices.DeleteFunc(all, func(m sasl.Mechanism) bool { return wanted != "" && m.Name() != wanted })
 }
 
-// Request asks this very process, once.
+// Request sends a request to this client's own process, without retries.
 func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 	c.allowance.Store(memory.AllowanceOf(ctx))
 	response, err := c.send(ctx, r)
@@ -110,26 +111,27 @@ func (c *client) Close() {
 	}
 }
 
-// report is what one process tells of the cluster.
+// report is what one process reports about the cluster.
 type report struct {
-	// cluster is the ID of its cluster; empty when it does not tell.
+	// cluster is the ID of its cluster; empty if it does not report one.
 	cluster string
 	// brokers are those that it knows; nil when it is a controller only.
 	brokers []kmsg.MetadataResponseBroker
-	// quorum is nil when it cannot tell, and noQuorum says why.
-	quorum   *quorum
-	noQuorum string
+	// If quorum is nil, whyNoQuorum has the reason.
+	quorum      *quorum
+	whyNoQuorum string
 	// topics are those with partitions on its disks, if it was asked for them.
 	topics []string
 }
 
-// ask puts the short questions. With disks it also asks what the broker holds, whoever may see it.
-func (c *client) ask(ctx context.Context, disks bool) (*report, error) {
-	if err := c.learn(ctx); err != nil {
+// readReport reads the cluster ID, the brokers and the quorum from the process. With withDisks it also lists the topics on a broker's
+// disks, including those that the user may not describe.
+func (c *client) readReport(ctx context.Context, withDisks bool) (*report, error) {
+	if err := c.loadAPIVersions(ctx); err != nil {
 		return nil, err
 	}
 	s := &report{}
-	if c.answers[kmsg.Metadata.Int16()] {
+	if c.supportedKeys[kmsg.Metadata.Int16()] {
 		r := kmsg.NewPtrMetadataRequest()
 		r.Topics = []kmsg.MetadataRequestTopic{} // none: nil would be all
 		response, err := r.RequestWith(ctx, c)
@@ -139,16 +141,20 @@ func (c *client) ask(ctx context.Context, disks bool) (*report, error) {
 		if err := bound.Members(len(response.Brokers)); err != nil {
 			return nil, err
 		}
-		s.brokers, s.cluster = response.Brokers, *cmp.Or(response.ClusterID, new(""))
-		if disks {
-			if s.topics, err = c.onDisk(ctx); err != nil {
+		s.brokers = response.Brokers
+		if response.ClusterID != nil {
+			s.cluster = *response.ClusterID
+		}
+		if withDisks {
+			s.topics, err = c.topicsOnDisk(ctx)
+			if err != nil {
 				return nil, err
 			}
 		}
-	} else if c.answers[kmsg.DescribeCluster.Int16()] {
+	} else if c.supportedKeys[kmsg.DescribeCluster.Int16()] {
 		r := kmsg.NewPtrDescribeClusterRequest()
 		r.EndpointType = controllerEndpoint
-		// A controller tells this only to users who may alter the cluster. Others get an error code, and no ID.
+		// A controller answers this only for users who may alter the cluster. Others get an error code, and no ID.
 		response, err := r.RequestWith(ctx, c)
 		if err != nil {
 			return nil, err
@@ -159,15 +165,16 @@ func (c *client) ask(ctx context.Context, disks bool) (*report, error) {
 		return nil, err
 	}
 	// A broker passes this on to the controller that leads, and waits for one while there is none.
-	q, err := c.quorum(ctx)
+	q, err := c.describeQuorum(ctx)
 	if err != nil {
-		s.noQuorum = bound.Reason(err)
+		s.whyNoQuorum = bound.Reason(err)
 	}
 	s.quorum = q
 	return s, nil
 }
 
-func (c *client) onDisk(ctx context.Context) ([]string, error) {
+// topicsOnDisk returns the topics in the broker's log directories.
+func (c *client) topicsOnDisk(ctx context.Context) ([]string, error) {
 	r := kmsg.NewPtrDescribeLogDirsRequest()
 	r.Topics = nil
 	response, err := r.RequestWith(ctx, c)
@@ -189,30 +196,33 @@ func (c *client) onDisk(ctx context.Context) ([]string, error) {
 	return topics, nil
 }
 
-// learn finds out which requests the process answers: brokers and controllers differ.
-func (c *client) learn(ctx context.Context) error {
-	if c.answers != nil {
+// loadAPIVersions reads, once, which requests the process supports. Brokers and controllers differ in that.
+func (c *client) loadAPIVersions(ctx context.Context) error {
+	if c.supportedKeys != nil {
 		return nil
 	}
 	r := kmsg.NewPtrApiVersionsRequest()
-	r.ClientSoftwareName, r.ClientSoftwareVersion = "assent", "v1"
+	r.ClientSoftwareName = "assent"
+	r.ClientSoftwareVersion = "v1"
 	response, err := r.RequestWith(ctx, c)
 	if err != nil {
 		return err
 	}
-	c.answers = map[int16]bool{}
+	c.supportedKeys = map[int16]bool{}
 	for _, key := range response.ApiKeys {
-		c.answers[key.ApiKey] = true
+		c.supportedKeys[key.ApiKey] = true
 	}
 	return nil
 }
 
-func (c *client) quorum(ctx context.Context) (*quorum, error) {
-	if !c.answers[kmsg.DescribeQuorum.Int16()] {
+// describeQuorum returns the state of the controllers' quorum, as its leader reports it.
+func (c *client) describeQuorum(ctx context.Context) (*quorum, error) {
+	if !c.supportedKeys[kmsg.DescribeQuorum.Int16()] {
 		return nil, errors.New("the cluster has no quorum of controllers: Kafka before 3.3, or with ZooKeeper")
 	}
 	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{{}}
+	topic.Topic = "__cluster_metadata"
+	topic.Partitions = []kmsg.DescribeQuorumRequestTopicPartition{{}}
 	r := kmsg.NewPtrDescribeQuorumRequest()
 	r.Topics = append(r.Topics, topic)
 	response, err := r.RequestWith(ctx, c)
@@ -228,12 +238,12 @@ func (c *client) quorum(ctx context.Context) (*quorum, error) {
 	return quorumOf(response)
 }
 
-// table is every partition of the cluster.
-type table struct {
+// partitionTable has every partition of the cluster.
+type partitionTable struct {
 	topics []kmsg.MetadataResponseTopic
 	// minInSync by topic.
 	minInSync map[string]int
-	// complete counts by node the last complete copies of partitions with nobody in sync.
+	// complete counts, by node, the last complete copies of partitions with no replica in sync.
 	complete map[int32]int
 	// failedDisks are the nodes with a log directory that has failed.
 	failedDisks map[int32]bool
@@ -258,7 +268,8 @@ func failedDisks(response *kmsg.MetadataResponse) map[int32]bool {
 	return failed
 }
 
-func (c *client) table(ctx context.Context) (*table, error) {
+// listPartitions reads all partitions from a broker, with the min.insync.replicas of each topic.
+func (c *client) listPartitions(ctx context.Context) (*partitionTable, error) {
 	ctx, cancel := context.WithTimeout(ctx, ask.TimeLimit(ctx, tableTimeout))
 	defer cancel()
 	all := kmsg.NewPtrMetadataRequest()
@@ -267,7 +278,7 @@ func (c *client) table(ctx context.Context) (*table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing the partitions: %w", err)
 	}
-	t := &table{minInSync: map[string]int{}, failedDisks: failedDisks(response)}
+	t := &partitionTable{minInSync: map[string]int{}, failedDisks: failedDisks(response)}
 	settings := kmsg.NewPtrDescribeConfigsRequest()
 	for _, topic := range response.Topics {
 		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil || topic.Topic == nil {
@@ -278,25 +289,28 @@ func (c *client) table(ctx context.Context) (*table, error) {
 		}
 		t.topics = append(t.topics, topic)
 		r := kmsg.NewDescribeConfigsRequestResource()
-		r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, *topic.Topic, []string{minInSync}
+		r.ResourceType = kmsg.ConfigResourceTypeTopic
+		r.ResourceName = *topic.Topic
+		r.ConfigNames = []string{minInSync}
 		settings.Resources = append(settings.Resources, r)
 	}
 	if len(t.topics) == 0 {
 		return t, nil
 	}
-	if t.complete, err = c.lastCopies(ctx, t.topics); err != nil {
+	t.complete, err = c.countLastCopies(ctx, t.topics)
+	if err != nil {
 		return nil, err
 	}
 	found, err := settings.RequestWith(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", minInSync, err)
 	}
-	return t, t.read(found)
+	return t, t.setMinInSync(found)
 }
 
-// read takes the setting of each topic. One that is missing leaves everything unknown: nobody could say what its
-// partitions need.
-func (t *table) read(found *kmsg.DescribeConfigsResponse) error {
+// setMinInSync stores each topic's min.insync.replicas. It fails if the setting of one topic is missing, since it is then unknown what
+// that topic's partitions need.
+func (t *partitionTable) setMinInSync(found *kmsg.DescribeConfigsResponse) error {
 	for _, r := range found.Resources {
 		err := kerr.ErrorForCode(r.ErrorCode)
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {

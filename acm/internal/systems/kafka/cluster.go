@@ -15,31 +15,32 @@ import (
 
 const firstIDAnnotation = "assent.dev/kafka-first-id"
 
-// cluster is what all answers together say. Nodes are Kafka's, by number.
+// cluster combines the answers of one collection. A node is a Kafka node, identified by its number.
 type cluster struct {
 	pods    *facts.Table[facts.Pod]
 	answers map[string]ask.Answer[report]
-	// quorum is the leading controller's report. It is nil when no node passes it on; noQuorum says why.
-	quorum   *quorum
-	noQuorum string
-	podOf    map[int32]string
-	nodeOf   map[string]int32
-	// reading are pods that refuse connections and go on reading the metadata log.
+	// quorum is the leading controller's report. If no node passes it on, it is nil, and whyNoQuorum has the reason.
+	quorum      *quorum
+	whyNoQuorum string
+	podOf       map[int32]string
+	nodeOf      map[string]int32
+	// reading has the pods that refuse connections and keep fetching the metadata log.
 	reading map[string]bool
 }
 
+// newCluster combines the answers, and picks the quorum with the highest epoch.
 func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[report]) *cluster {
-	k := &cluster{pods: pods, answers: answers, noQuorum: "no node answers", podOf: map[int32]string{}, nodeOf: map[string]int32{}, reading: map[string]bool{}}
+	k := &cluster{pods: pods, answers: answers, whyNoQuorum: "no node answers", podOf: map[int32]string{}, nodeOf: map[string]int32{}, reading: map[string]bool{}}
 	if match.HasSeveralClusters(ask.Values(answers), func(r *report) string { return r.cluster }) {
 		match.DropAnswers(answers)
-		k.noQuorum = match.SeveralClusters
+		k.whyNoQuorum = match.SeveralClusters
 	}
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {
 		s := answers[pod].Value
 		switch {
 		case s == nil:
 		case s.quorum == nil:
-			k.noQuorum = s.noQuorum
+			k.whyNoQuorum = s.whyNoQuorum
 		case k.quorum == nil || s.quorum.epoch > k.quorum.epoch:
 			k.quorum = s.quorum
 		}
@@ -47,38 +48,44 @@ func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[repo
 	return k
 }
 
-// place finds the pods of the nodes: by the hosts that they advertise, then as before, then by number. It brings known
-// up to date.
-func (k *cluster) place(known map[int32]string) {
+// placeNodes finds the pod of each node: by the hosts that the node advertises, then by the earlier placement in known, then by the
+// node's number. It stores the result in known.
+func (k *cluster) placeNodes(known map[int32]string) {
 	hosts := map[int32][]string{}
-	for _, a := range k.answers {
-		for _, b := range cmp.Or(a.Value, &report{}).brokers {
+	for _, r := range ask.Values(k.answers) {
+		for _, b := range r.brokers {
 			hosts[b.NodeID] = append(hosts[b.NodeID], b.Host)
 		}
 	}
-	for _, advertised := range []map[int32][]string{hosts, cmp.Or(k.quorum, &quorum{}).hosts} {
-		match.ByAddress(k.podOf, k.pods, advertised, func(node int32) []string { return k.replaced(advertised[node]) })
+	var voterHosts map[int32][]string
+	if k.quorum != nil {
+		voterHosts = k.quorum.hosts
+	}
+	for _, advertised := range []map[int32][]string{hosts, voterHosts} {
+		match.ByAddress(k.podOf, k.pods, advertised, func(node int32) []string { return k.withReplacements(advertised[node]) })
 	}
 	for node, pod := range k.podOf {
 		k.nodeOf[pod] = node
 	}
 	for node, pod := range known {
-		k.take(node, pod)
+		k.placeIfFree(node, pod)
 	}
-	k.count()
+	k.placeByFirstID()
 	clear(known)
 	maps.Copy(known, k.podOf)
 }
 
-func (k *cluster) take(node int32, pod string) {
+// placeIfFree assigns the node to the pod, if the pod exists and neither is assigned yet.
+func (k *cluster) placeIfFree(node int32, pod string) {
 	_, placed := k.nodeOf[pod]
 	if k.podOf[node] == "" && !placed && k.pods.Get(pod) != nil {
-		k.podOf[node], k.nodeOf[pod] = pod, node
+		k.podOf[node] = pod
+		k.nodeOf[pod] = node
 	}
 }
 
-// replaced exchanges the host name of a pod that is gone for the name of its replacement, which keeps the node.
-func (k *cluster) replaced(hosts []string) []string {
+// withReplacements returns the hosts with the name of each pod that is gone exchanged for that of its replacement, which keeps the node.
+func (k *cluster) withReplacements(hosts []string) []string {
 	hosts = slices.Compact(slices.Clone(hosts))
 	for i, host := range hosts {
 		hosts[i] = match.Replacement(k.pods, host)
@@ -86,9 +93,9 @@ func (k *cluster) replaced(hosts []string) []string {
 	return hosts
 }
 
-// count places nodes by the node number of each set's first pod. Of two pods with one index, the replacement gets the
-// node.
-func (k *cluster) count() {
+// placeByFirstID places nodes by the annotation with the node number of each set's first pod. Of two pods with one index, the
+// replacement gets the node.
+func (k *cluster) placeByFirstID() {
 	first := map[string]int{}
 	for _, p := range k.pods.All() {
 		if n, err := strconv.Atoi(p.Annotations[firstIDAnnotation]); err == nil {
@@ -101,25 +108,25 @@ func (k *cluster) count() {
 	for _, name := range names {
 		p := k.pods.Get(name)
 		if n, counted := first[p.Set]; counted {
-			k.take(int32(n+p.Index), name)
+			k.placeIfFree(int32(n+p.Index), name)
 		}
 	}
 }
 
-// name of a node in facts.
-func (k *cluster) name(node int32) string {
+// nodeName returns a node's name in facts: its pod, or else node-NUMBER.
+func (k *cluster) nodeName(node int32) string {
 	if pod := k.podOf[node]; pod != "" {
 		return pod
 	}
 	return fmt.Sprintf("node-%d", node)
 }
 
-// voters are the pods of the controllers, as the leading controller reports them.
-func (k *cluster) voters() []string {
+// voterNames returns the names of the controllers that vote, as the leading controller reports them.
+func (k *cluster) voterNames() []string {
 	var pods []string
 	for node, f := range k.quorum.nodes {
 		if f.voter {
-			pods = append(pods, k.name(node))
+			pods = append(pods, k.nodeName(node))
 		}
 	}
 	for node, directory := range k.quorum.replaced {
@@ -128,8 +135,8 @@ func (k *cluster) voters() []string {
 	return pods
 }
 
-// brokers are the pods whose broker answers, the best informed ones first.
-func (k *cluster) brokers(most int) []string {
+// bestInformedBrokers returns at most limit pods whose broker answers. Those that lag least behind the metadata log come first.
+func (k *cluster) bestInformedBrokers(limit int) []string {
 	var pods []string
 	for pod, a := range k.answers {
 		if a.Value != nil && len(a.Value.brokers) > 0 {
@@ -141,35 +148,36 @@ func (k *cluster) brokers(most int) []string {
 			return 0
 		}
 		node, placed := k.nodeOf[pod]
-		if state := k.quorum.nodes[node]; placed && state.caughtUp {
+		state := k.quorum.nodes[node]
+		if placed && state.caughtUp {
 			return state.lag
 		}
-		return math.MaxInt64 // whoever reads no metadata tells what was, and is not listed after a while
+		return math.MaxInt64 // a broker that does not read the metadata log has stale partitions, and is not listed after a while
 	}
 	slices.SortFunc(pods, func(a, b string) int { return cmp.Or(cmp.Compare(lag(a), lag(b)), cmp.Compare(a, b)) })
-	return pods[:min(len(pods), most)]
+	return pods[:min(len(pods), limit)]
 }
 
-// shards are the partitions by name.
-func (k *cluster) shards(t *table) map[string]*facts.Shard {
+// buildShards returns a shard for each partition, named TOPIC-PARTITION.
+func (k *cluster) buildShards(t *partitionTable) map[string]*facts.Shard {
 	shards := map[string]*facts.Shard{}
 	names := func(nodes []int32) []string {
 		pods := make([]string, 0, len(nodes))
 		for _, node := range nodes {
-			pods = append(pods, k.name(node))
+			pods = append(pods, k.nodeName(node))
 		}
 		return pods
 	}
 	for _, topic := range t.topics {
-		least, there := t.minInSync[*topic.Topic]
-		if !there {
+		configured, exists := t.minInSync[*topic.Topic]
+		if !exists {
 			continue // deleted meanwhile
 		}
 		for _, p := range topic.Partitions {
 			// A setting above the number of replicas counts as that number (Partition.effectiveMinIsr, since 3.7).
-			s := &facts.Shard{Replicas: names(p.Replicas), InSync: names(p.ISR), MinInSync: min(least, len(p.Replicas))}
+			s := &facts.Shard{Replicas: names(p.Replicas), InSync: names(p.ISR), MinInSync: min(configured, len(p.Replicas))}
 			if p.Leader >= 0 {
-				s.Leader = k.name(p.Leader)
+				s.Leader = k.nodeName(p.Leader)
 			}
 			shards[fmt.Sprintf("%s-%d", *topic.Topic, p.Partition)] = s
 		}
@@ -177,9 +185,9 @@ func (k *cluster) shards(t *table) map[string]*facts.Shard {
 	return shards
 }
 
-// hidden tells of a topic that some broker holds and that is not listed. Kafka says nothing of topics that the user may
-// not describe.
-func (k *cluster) hidden(t *table) string {
+// describeHiddenTopic returns a message about a topic that is on a broker's disks and not in the table, or "" if there is none.
+// Kafka does not list topics that the user may not describe.
+func (k *cluster) describeHiddenTopic(t *partitionTable) string {
 	if t == nil {
 		return ""
 	}
@@ -199,9 +207,9 @@ func (k *cluster) hidden(t *table) string {
 	return ""
 }
 
-// lost says whether a voter or a partition's replica has no known pod. That node may run in any pod without a known
+// hasUnplacedNode reports whether a voter or a partition's replica has no known pod. That node may run in any pod without a known
 // node, so nothing is known of those pods.
-func (k *cluster) lost(t *table) bool {
+func (k *cluster) hasUnplacedNode(t *partitionTable) bool {
 	if k.quorum != nil {
 		for node, f := range k.quorum.nodes {
 			if f.voter && k.podOf[node] == "" {

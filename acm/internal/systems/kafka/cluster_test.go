@@ -22,7 +22,7 @@ func brokerAt(node int32, host string) kmsg.MetadataResponseBroker {
 func placed(pods map[string]*facts.Pod, known map[int32]string, brokers ...kmsg.MetadataResponseBroker) map[int32]string {
 	pods["witness"] = &facts.Pod{Set: "witness", Phase: "Running"}
 	k := newCluster(snapshot(pods).Pods(), map[string]ask.Answer[report]{"witness": {Value: &report{brokers: brokers}}})
-	k.place(known)
+	k.placeNodes(known)
 	return k.podOf
 }
 
@@ -102,11 +102,11 @@ func TestABrokerThatTheControllersMissIsAskedLastForThePartitions(t *testing.T) 
 		answers[pod(node)] = ask.Answer[report]{Value: &report{brokers: []kmsg.MetadataResponseBroker{brokerAt(int32(node), address(node))}}}
 	}
 	k := newCluster(snapshot(pods()).Pods(), answers)
-	k.place(map[int32]string{})
+	k.placeNodes(map[int32]string{})
 	k.quorum = &quorum{nodes: map[int32]follower{1: {caughtUp: true, lag: 2}, 2: {caughtUp: true, lag: 1}}}
-	require.Equal(t, []string{pod(2), pod(1), pod(0)}, k.brokers(brokers), "one that has read nothing for minutes is not even listed")
+	require.Equal(t, []string{pod(2), pod(1), pod(0)}, k.bestInformedBrokers(brokers), "one that has read nothing for minutes is not even listed")
 	k.quorum.nodes[0] = follower{}
-	require.Equal(t, []string{pod(2), pod(1), pod(0)}, k.brokers(brokers), "nobody writes, so it lacks nothing yet")
+	require.Equal(t, []string{pod(2), pod(1), pod(0)}, k.bestInformedBrokers(brokers), "nobody writes, so it lacks nothing yet")
 }
 
 func TestAControllerThatIsNoBrokerIsWellWhileTheOthersHearIt(t *testing.T) {
@@ -114,15 +114,15 @@ func TestAControllerThatIsNoBrokerIsWellWhileTheOthersHearIt(t *testing.T) {
 		"controller-0": {Set: "controller", Phase: "Running", IP: "10.0.0.1", Annotations: map[string]string{firstIDAnnotation: "100"}},
 		"kafka-0":      {Set: "kafka", Phase: "Running", IP: "10.0.0.2", Annotations: map[string]string{firstIDAnnotation: "0"}},
 	}
-	readers := map[string]reader{}
+	readers := map[string]logReader{}
 	at := func(second, asked int64, heard bool) *facts.Facts {
 		k := newCluster(snapshot(pods).Pods(), map[string]ask.Answer[report]{
 			"controller-0": {Refused: "nothing listens at the pod's address"}, "kafka-0": {Refused: "nothing listens at the pod's address"},
 		})
-		k.quorum = &quorum{leader: 100, nodes: map[int32]follower{100: {voter: true, asked: asked, heard: heard, caughtUp: true}, 0: {heard: false, lag: 9}}}
-		k.place(map[int32]string{})
-		k.follow(readers, time.Unix(second, 0))
-		return k.facts(&table{}, "")
+		k.quorum = &quorum{leader: 100, nodes: map[int32]follower{100: {voter: true, lastFetch: asked, fetchedRecently: heard, caughtUp: true}, 0: {fetchedRecently: false, lag: 9}}}
+		k.placeNodes(map[int32]string{})
+		k.trackLogReaders(readers, time.Unix(second, 0))
+		return k.buildFacts(&partitionTable{}, "")
 	}
 	require.Contains(t, at(1, 500, true).Members["controller-0"].Unknown["healthy"], "heard from it a moment ago", "it may just have died")
 	f := at(2, 1500, true)
@@ -141,9 +141,9 @@ func TestAControllerThatIsNoBrokerIsWellWhileTheOthersHearIt(t *testing.T) {
 func TestAPodWithoutANodeIsNotTakenForNodeZero(t *testing.T) {
 	answers := map[string]ask.Answer[report]{"kafka-0": {Value: &report{}}, "kafka-1": {Value: &report{}}}
 	k := newCluster(facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{"kafka-0": {}, "kafka-1": {}}}).Pods(), answers)
-	k.quorum = &quorum{nodes: map[int32]follower{0: {voter: true, heard: true, caughtUp: true}}}
-	k.place(map[int32]string{0: "kafka-0"})
-	members := k.facts(&table{}, "").Members
+	k.quorum = &quorum{nodes: map[int32]follower{0: {voter: true, fetchedRecently: true, caughtUp: true}}}
+	k.placeNodes(map[int32]string{0: "kafka-0"})
+	members := k.buildFacts(&partitionTable{}, "").Members
 	require.Equal(t, facts.RoleLeader, members["kafka-0"].Role)
 	require.Empty(t, members["kafka-1"].Role)
 	require.False(t, *members["kafka-1"].Voter)

@@ -21,7 +21,7 @@ const (
 	tableTimeout = 3 * time.Second
 	// disksEvery is how often brokers are asked what is on their disks.
 	disksEvery = time.Minute
-	// brokersToAsk are how many brokers are asked for the partitions until one tells them.
+	// brokersToAsk is how many brokers are tried for the list of partitions.
 	brokersToAsk = 2
 )
 
@@ -30,106 +30,117 @@ type Collector struct {
 	port    int
 	open    func(listener) *client
 	clients map[listener]*client
-	// places remembers the pods of nodes.
-	places map[int32]string
+	// podOfNode remembers the pods of nodes.
+	podOfNode map[int32]string
 	// clusters remembers the cluster ID of pods.
 	clusters map[string]string
-	// voters are the pods of the controllers, as last told.
+	// voters are the names of the controllers, as last reported.
 	voters []string
 	// readers are the pods that refuse connections.
-	readers map[string]reader
-	// complete is when the topic list last covered everything on a broker's disks.
-	complete map[listener]time.Time
-	election election.Tracker
+	readers map[string]logReader
+	// disksCheckedAt is when the topic list last covered everything on a broker's disks.
+	disksCheckedAt map[listener]time.Time
+	election       election.Tracker
 }
 
-// Kind makes collectors. What the brokers want to see is in the folder <dir>/<namespace>/<application>: username,
-// password and perhaps mechanism for SASL, ca.crt, tls.crt and tls.key for TLS. An empty dir means that they want
-// nothing.
+// Kind returns the constructor of collectors. The credentials are in the folder <dir>/<namespace>/<application>: username,
+// password and perhaps mechanism for SASL; ca.crt, tls.crt and tls.key for TLS. With an empty dir there are none.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		open := func(l listener) *client {
 			return newClient(l, a.Namespace, collectorapi.Credentials(dir, a, settings).To(l.address))
 		}
 		return &Collector{
-			port: collectorapi.Port(settings, defaultPort), open: open, clients: map[listener]*client{}, places: map[int32]string{}, readers: map[string]reader{},
-			complete: map[listener]time.Time{}, clusters: map[string]string{},
+			port: collectorapi.Port(settings, defaultPort), open: open, clients: map[listener]*client{}, podOfNode: map[int32]string{}, readers: map[string]logReader{},
+			disksCheckedAt: map[listener]time.Time{}, clusters: map[string]string{},
 		}
 	}
 }
 
-// Collect asks every pod that Kubernetes runs who leads, and the best informed broker for the partitions. It never
-// fails as a whole: what is not told is unknown.
+// Collect asks every running pod for the quorum, and the best informed broker for the partitions. It never
+// fails as a whole: what is not reported is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	c.connect(s)
-	due := func(l listener) bool { return now.Sub(c.complete[l]) >= disksEvery }
+	c.syncClients(s)
+	disksDue := func(l listener) bool { return now.Sub(c.disksCheckedAt[l]) >= disksEvery }
 	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*report, error) {
-		return c.clients[c.listener(p)].ask(ctx, due(c.listener(p)))
+		l := c.listenerOf(p)
+		return c.clients[l].readReport(ctx, disksDue(l))
 	})
-	strangers := c.strangers(answers)
+	foreignPods := c.podsOfOtherClusters(answers)
 	k := newCluster(s.Pods(), answers)
 	// A node that did not report the quorum may still wait for a controller, which blocks its connection.
-	c.connect(s)
-	k.place(c.places)
-	t, noTable := c.table(ctx, k)
-	if hidden := k.hidden(t); hidden != "" {
-		t, noTable = nil, hidden
+	c.syncClients(s)
+	k.placeNodes(c.podOfNode)
+	t, whyNoTable := c.fetchPartitions(ctx, k)
+	if hidden := k.describeHiddenTopic(t); hidden != "" {
+		t = nil
+		whyNoTable = hidden
 	} else if t != nil {
 		for pod, a := range k.answers {
-			if l := c.listener(s.Pods().Get(pod)); a.Value != nil && due(l) {
-				c.complete[l] = now
+			l := c.listenerOf(s.Pods().Get(pod))
+			if a.Value != nil && disksDue(l) {
+				c.disksCheckedAt[l] = now
 			}
 		}
 	}
-	k.follow(c.readers, now)
+	k.trackLogReaders(c.readers, now)
 	if k.quorum != nil {
-		c.voters = k.voters()
+		c.voters = k.voterNames()
 	}
-	f := k.facts(t, noTable)
-	for _, pod := range strangers {
+	f := k.buildFacts(t, whyNoTable)
+	for _, pod := range foreignPods {
 		f.Members[pod].Unknown["shards"] = "its node was last seen in another cluster"
 	}
-	c.recall(k, f)
-	f.Election = c.observe(k, decision.Unix(now))
+	c.restoreLastVoters(k, f)
+	f.Election = c.observeElection(k, decision.Unix(now))
 	return f, nil
 }
 
-// strangers are the silent pods that were last seen in another cluster than the one that answers.
-func (c *Collector) strangers(answers map[string]ask.Answer[report]) []string {
+// podsOfOtherClusters returns the unanswered pods that were last seen in another cluster than the one that answers.
+// It also records the cluster of each pod that answers.
+func (c *Collector) podsOfOtherClusters(answers map[string]ask.Answer[report]) []string {
 	var pods []string
 	present := map[string]bool{}
 	for _, r := range ask.Values(answers) {
 		present[r.cluster] = true
 	}
 	delete(present, "")
-	maps.DeleteFunc(c.clusters, func(pod, _ string) bool { _, exists := answers[pod]; return !exists })
+	maps.DeleteFunc(c.clusters, func(pod, _ string) bool {
+		_, exists := answers[pod]
+		return !exists
+	})
 	for pod, a := range answers {
 		if a.Value != nil {
 			c.clusters[pod] = a.Value.cluster
-		} else if was := c.clusters[pod]; was != "" && len(present) > 0 && !present[was] {
+			continue
+		}
+		lastCluster := c.clusters[pod]
+		if lastCluster != "" && len(present) > 0 && !present[lastCluster] {
 			pods = append(pods, pod)
 		}
 	}
 	return pods
 }
 
-// connect has one client for each pod's listener that is ready to ask, and no others.
-func (c *Collector) connect(s *facts.Snapshot) {
-	c.disconnect(func(_ listener, client *client) bool { return client.stuck.Load() })
+// syncClients opens a client for each pod that has an IP, replaces the stuck clients, and closes those that no pod uses.
+func (c *Collector) syncClients(s *facts.Snapshot) {
+	c.closeClients(func(_ listener, client *client) bool { return client.stuck.Load() })
 	used := map[listener]bool{}
 	for _, p := range s.Pods().All() {
-		if l := c.listener(p); p.IP != "" {
-			used[l] = true
-			if c.clients[l] == nil {
-				c.clients[l] = c.open(l)
-			}
+		if p.IP == "" {
+			continue
+		}
+		l := c.listenerOf(p)
+		used[l] = true
+		if c.clients[l] == nil {
+			c.clients[l] = c.open(l)
 		}
 	}
-	c.disconnect(func(l listener, _ *client) bool { return !used[l] })
-	maps.DeleteFunc(c.complete, func(l listener, _ time.Time) bool { return !used[l] })
+	c.closeClients(func(l listener, _ *client) bool { return !used[l] })
+	maps.DeleteFunc(c.disksCheckedAt, func(l listener, _ time.Time) bool { return !used[l] })
 }
 
-func (c *Collector) disconnect(which func(l listener, client *client) bool) {
+func (c *Collector) closeClients(which func(l listener, client *client) bool) {
 	for l, client := range c.clients {
 		if which(l, client) {
 			client.Close()
@@ -138,11 +149,11 @@ func (c *Collector) disconnect(which func(l listener, client *client) bool) {
 	}
 }
 
-// table asks a broker for the partitions, the best informed first. It says why when none of those that are asked tells.
-func (c *Collector) table(ctx context.Context, k *cluster) (*table, string) {
+// fetchPartitions asks the best informed brokers for the partitions, until one lists them. If none does, it returns nil and the reason.
+func (c *Collector) fetchPartitions(ctx context.Context, k *cluster) (*partitionTable, string) {
 	why := "no broker answers"
-	for _, pod := range k.brokers(brokersToAsk) {
-		t, err := c.clients[c.listener(k.pods.Get(pod))].table(ctx)
+	for _, pod := range k.bestInformedBrokers(brokersToAsk) {
+		t, err := c.clients[c.listenerOf(k.pods.Get(pod))].listPartitions(ctx)
 		if err == nil {
 			return t, ""
 		}
@@ -151,8 +162,8 @@ func (c *Collector) table(ctx context.Context, k *cluster) (*table, string) {
 	return nil, why
 }
 
-// recall restores the last known voters while no controller leads.
-func (c *Collector) recall(k *cluster, f *facts.Facts) {
+// restoreLastVoters sets each member's vote from the last known voters, while no controller leads.
+func (c *Collector) restoreLastVoters(k *cluster, f *facts.Facts) {
 	if k.quorum != nil || len(c.voters) == 0 {
 		return
 	}
@@ -162,10 +173,11 @@ func (c *Collector) recall(k *cluster, f *facts.Facts) {
 	}
 }
 
-// observe gives the election of the controllers; nil while nobody answers, or nobody has ever told who they are.
-func (c *Collector) observe(k *cluster, now float64) *facts.Election {
+// observeElection returns the election of the controllers. It returns nil while no controller answers, or while the controllers have never
+// been reported.
+func (c *Collector) observeElection(k *cluster, now float64) *facts.Election {
 	if q := k.quorum; q != nil {
-		return c.election.Observe(k.name(q.leader), int64(q.epoch), false, now)
+		return c.election.Observe(k.nodeName(q.leader), int64(q.epoch), false, now)
 	}
 	answering := 0
 	for _, pod := range c.voters {
@@ -177,4 +189,4 @@ func (c *Collector) observe(k *cluster, now float64) *facts.Election {
 }
 
 // Close frees the connections.
-func (c *Collector) Close() { c.disconnect(func(listener, *client) bool { return true }) }
+func (c *Collector) Close() { c.closeClients(func(listener, *client) bool { return true }) }

@@ -163,7 +163,7 @@ func TestADeadBrokerIsFoundByItsNumberOrNothingIsKnownOfItsPod(t *testing.T) {
 	for _, p := range unnumbered {
 		p.Annotations = nil
 	}
-	f.collector.places = map[int32]string{}
+	f.collector.podOfNode = map[int32]string{}
 	found = f.collect(unnumbered)
 	require.Equal(t, []string{"node-2", "kafka-0", "kafka-1"}, found.Shards["orders-2"].Replicas)
 	require.Contains(t, found.Members["kafka-2"].Unknown["shards"], firstIDAnnotation, "it may hold whatever node 2 holds")

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lastCopies counts each node's complete copies of partitions that have no replica in sync. Such partitions exist since
+// countLastCopies counts each node's complete copies of partitions that have no replica in sync. Such partitions exist since
 // Kafka 4 (KIP-966). A replica that drops out below min.insync.replicas stays eligible to lead, because nothing is
 // committed without it. The last replica in sync drops out, too, when it is down. If no replica is eligible, the last
 // eligible replicas have the most data. Metadata reports neither list.
-func (c *client) lastCopies(ctx context.Context, topics []kmsg.MetadataResponseTopic) (map[int32]int, error) {
+func (c *client) countLastCopies(ctx context.Context, topics []kmsg.MetadataResponseTopic) (map[int32]int, error) {
 	asked := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	for _, t := range topics {
 		if slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == 0 }) {
@@ -24,8 +24,11 @@ func (c *client) lastCopies(ctx context.Context, topics []kmsg.MetadataResponseT
 	if len(asked.Topics) == 0 {
 		return nil, nil
 	}
-	if err := c.learn(ctx); err != nil || !c.answers[asked.Key()] {
+	if err := c.loadAPIVersions(ctx); err != nil {
 		return nil, err
+	}
+	if !c.supportedKeys[asked.Key()] {
+		return nil, nil
 	}
 	found := map[int32]int{}
 	for {
@@ -34,11 +37,13 @@ func (c *client) lastCopies(ctx context.Context, topics []kmsg.MetadataResponseT
 			return nil, fmt.Errorf("asking who has complete copies: %w", err)
 		}
 		for _, t := range response.Topics {
-			if err := kerr.ErrorForCode(t.ErrorCode); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // that one was deleted meanwhile
+			err := kerr.ErrorForCode(t.ErrorCode)
+			deletedMeanwhile := errors.Is(err, kerr.UnknownTopicOrPartition)
+			if err != nil && !deletedMeanwhile {
 				return nil, fmt.Errorf("asking who has complete copies: %w", err)
 			}
 			for _, p := range t.Partitions {
-				for _, node := range complete(p) {
+				for _, node := range nodesWithCompleteCopies(p) {
 					found[node]++
 				}
 			}
@@ -50,8 +55,8 @@ func (c *client) lastCopies(ctx context.Context, topics []kmsg.MetadataResponseT
 	}
 }
 
-// complete are the nodes with the last complete copies; nil while somebody is in sync.
-func complete(p kmsg.DescribeTopicPartitionsResponseTopicPartition) []int32 {
+// nodesWithCompleteCopies returns the nodes with the last complete copies of a partition, or nil while a replica is in sync.
+func nodesWithCompleteCopies(p kmsg.DescribeTopicPartitionsResponseTopicPartition) []int32 {
 	switch {
 	case len(p.ISR) > 0:
 		return nil

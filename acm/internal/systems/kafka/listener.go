@@ -10,19 +10,19 @@ import (
 
 const securityAnnotation = "assent.dev/kafka-security"
 
-// listener is where a node is asked, and what that wants to see: controllers often want something else than brokers do.
+// listener is a node's address and security protocol. Controllers often use another protocol than brokers.
 type listener struct {
 	address string
-	// security is one of Kafka's names (security.protocol); empty for whatever there are credentials for.
+	// security is a value of Kafka's security.protocol. If it is empty, the available credentials decide.
 	security string
 }
 
-func (c *Collector) listener(p *facts.Pod) listener {
+func (c *Collector) listenerOf(p *facts.Pod) listener {
 	return listener{ask.Address(p, portAnnotation, c.port), p.Annotations[securityAnnotation]}
 }
 
-// shows says whether a listener wants TLS, and whether it wants a login.
-func (l listener) shows(secrets credentials.Folder) (encrypted, login bool, err error) {
+// securityNeeds reports whether the listener needs TLS, and whether it needs a login.
+func (l listener) securityNeeds(secrets credentials.Folder) (encrypted, login bool, err error) {
 	switch l.security {
 	case "":
 		return secrets.TLS() != (credentials.Files{}), true, nil

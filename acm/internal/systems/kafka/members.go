@@ -13,13 +13,14 @@ const noNode = -1
 
 const unknownNode = "not known which node runs here, and one is missing; write the set's annotation " + firstIDAnnotation
 
-// facts makes the normal form of the answers. Without a table the shards are unknown, for the reason given.
-func (k *cluster) facts(t *table, noTable string) *facts.Facts {
+// buildFacts converts the answers to facts. If t is nil, the shards are unknown for the reason whyNoTable.
+func (k *cluster) buildFacts(t *partitionTable, whyNoTable string) *facts.Facts {
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}}
 	if t != nil {
-		f.Shards = k.shards(t)
+		f.Shards = k.buildShards(t)
 	}
-	lost, nodes := k.lost(t), map[string]any{}
+	hasUnplacedNode := k.hasUnplacedNode(t)
+	nodes := map[string]any{}
 	for pod, a := range k.answers {
 		m := &facts.Member{Unknown: map[string]string{}}
 		node, placed := k.nodeOf[pod]
@@ -28,12 +29,13 @@ func (k *cluster) facts(t *table, noTable string) *facts.Facts {
 		} else {
 			node = noNode
 		}
-		k.describe(m, node, !placed && lost)
+		nodeIsUnknown := !placed && hasUnplacedNode
+		k.setQuorumState(m, node, nodeIsUnknown)
 		k.setHealth(m, pod, a)
 		switch {
 		case t == nil:
-			m.Unknown["shards"] = noTable
-		case !placed && lost:
+			m.Unknown["shards"] = whyNoTable
+		case nodeIsUnknown:
 			m.Unknown["shards"] = unknownNode
 		case a.Value != nil && t.failedDisks[node]:
 			m.DiskError = "a log directory of the broker is offline"
@@ -50,20 +52,22 @@ func (k *cluster) facts(t *table, noTable string) *facts.Facts {
 	if t != nil {
 		complete := map[string]any{}
 		for node, n := range t.complete {
-			complete[k.name(node)] = float64(n)
+			complete[k.nodeName(node)] = float64(n)
 		}
-		raw["behind"], raw["complete"] = behindIn(f.Shards), complete
+		raw["behind"] = behindIn(f.Shards)
+		raw["complete"] = complete
 	}
 	f.Raw = raw
 	return f
 }
 
+// addVotersWithoutPod adds a member for each voter that has no pod, and for each voter whose node has got a new disk.
 func (k *cluster) addVotersWithoutPod(members map[string]*facts.Member) {
 	for node, voter := range k.quorum.nodes {
 		if voter.voter && k.podOf[node] == "" {
-			m := &facts.Member{Unknown: map[string]string{}, Healthy: new(voter.heard)}
-			k.describe(m, node, false)
-			members[k.name(node)] = m
+			m := &facts.Member{Unknown: map[string]string{}, Healthy: new(voter.fetchedRecently)}
+			k.setQuorumState(m, node, false)
+			members[k.nodeName(node)] = m
 		}
 	}
 	for node, directory := range k.quorum.replaced {
@@ -73,11 +77,11 @@ func (k *cluster) addVotersWithoutPod(members map[string]*facts.Member) {
 	}
 }
 
-// replacedVoters tells by pod which voter its node was before it got a new disk.
+// replacedVoters returns, by pod, the voter that the pod's node was before it got a new disk.
 func (k *cluster) replacedVoters() map[string]any {
 	replaced := map[string]any{}
 	for node, directory := range k.quorum.replaced {
-		replaced[k.name(node)] = map[string]any{"node": float64(node), "directory": directory}
+		replaced[k.nodeName(node)] = map[string]any{"node": float64(node), "directory": directory}
 	}
 	return replaced
 }
@@ -96,10 +100,10 @@ func behindIn(shards map[string]*facts.Shard) map[string]any {
 	return behind
 }
 
-// describe tells what the leading controller says of the node.
-func (k *cluster) describe(m *facts.Member, node int32, nodeIsUnknown bool) {
+// setQuorumState sets the member's role, vote, lag and caught_up from the leading controller's report.
+func (k *cluster) setQuorumState(m *facts.Member, node int32, nodeIsUnknown bool) {
 	if k.quorum == nil || nodeIsUnknown {
-		why := k.noQuorum
+		why := k.whyNoQuorum
 		if nodeIsUnknown {
 			why = unknownNode
 		}
@@ -107,7 +111,8 @@ func (k *cluster) describe(m *facts.Member, node int32, nodeIsUnknown bool) {
 		return
 	}
 	state, follows := k.quorum.nodes[node]
-	m.Voter, m.CaughtUp = new(state.voter), new(state.caughtUp)
+	m.Voter = new(state.voter)
+	m.CaughtUp = new(state.caughtUp)
 	switch {
 	case !follows:
 		m.SetUnknown("it does not follow the metadata log", "role", "lag")
@@ -123,55 +128,57 @@ func (k *cluster) describe(m *facts.Member, node int32, nodeIsUnknown bool) {
 	m.Lag = &lag
 }
 
-// reader is a pod that refuses connections: what it asked for last, and when it was last seen to have asked again.
-type reader struct {
-	asked int64
-	again time.Time
+// logReader tracks a pod that refuses connections: the timestamp of its last fetch of the metadata log, and when the collector last saw
+// that timestamp advance.
+type logReader struct {
+	lastFetch  int64
+	advancedAt time.Time
 }
 
-// patience is the longest pause between two fetches: twice as long as the leader holds a fetch open.
-const patience = time.Second
+// maxFetchPause is the longest pause between two fetches: twice as long as the leader holds a fetch open.
+const maxFetchPause = time.Second
 
-// follow finds the pods that refuse connections but keep fetching the metadata log. One recent fetch proves nothing: a
-// node that has just died has one, too.
-func (k *cluster) follow(readers map[string]reader, now time.Time) {
+// trackLogReaders sets k.reading for the pods that refuse connections but keep fetching the metadata log, and updates readers.
+// One recent fetch proves nothing: a node that has just died has one, too.
+func (k *cluster) trackLogReaders(readers map[string]logReader, now time.Time) {
 	for pod, a := range k.answers {
-		state, hears := k.follower(pod)
-		if a.Refused == "" || !hears {
+		state, fetchedRecently := k.followerState(pod)
+		if a.Refused == "" || !fetchedRecently {
 			delete(readers, pod)
 			continue
 		}
 		r, known := readers[pod]
-		if known && state.asked > r.asked {
-			r.again = now
+		if known && state.lastFetch > r.lastFetch {
+			r.advancedAt = now
 		}
-		r.asked = state.asked
+		r.lastFetch = state.lastFetch
 		readers[pod] = r
-		k.reading[pod] = now.Sub(r.again) <= patience
+		k.reading[pod] = now.Sub(r.advancedAt) <= maxFetchPause
 	}
 }
 
-// follower is what the leading controller knows of a pod's node; false when it has not heard from it lately.
-func (k *cluster) follower(pod string) (follower, bool) {
+// followerState returns the leading controller's state of a pod's node, and whether the node has fetched recently.
+func (k *cluster) followerState(pod string) (follower, bool) {
 	node, placed := k.nodeOf[pod]
 	if !placed || k.quorum == nil || k.pods.Get(pod).Phase != "Running" {
 		return follower{}, false
 	}
 	state := k.quorum.nodes[node]
-	return state, state.heard
+	return state, state.fetchedRecently
 }
 
 // setHealth decides whether the pod's process is healthy. A node that refuses connections but reads the log is
 // recovering, or listens elsewhere.
 func (k *cluster) setHealth(m *facts.Member, pod string, a ask.Answer[report]) {
-	_, heard := k.follower(pod)
+	_, heard := k.followerState(pod)
 	switch {
 	case a.Value != nil, k.reading[pod]:
 		m.Healthy = new(true)
 	case a.Refused != "" && heard:
 		m.Unknown["healthy"] = a.Refused + ", and the controllers heard from it a moment ago"
 	case a.Refused != "":
-		m.Healthy, m.CaughtUp = new(false), new(false)
+		m.Healthy = new(false)
+		m.CaughtUp = new(false)
 		delete(m.Unknown, "caught_up")
 	default:
 		m.Unknown["healthy"] = a.Failure

@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// fetchTimeout is after how many milliseconds of silence a controller is given up: Kafka's default of
+// fetchTimeout is after how many milliseconds without a fetch a controller counts as lost. It is Kafka's default of
 // controller.quorum.fetch.timeout.ms.
 const fetchTimeout = 2000
 
@@ -22,7 +22,7 @@ type quorum struct {
 	nodes  map[int32]follower
 	// replaced has the directory of each voter whose node has returned with another one, as Kafka's tools write it.
 	replaced map[int32]string
-	// hosts that voters advertise; newer versions tell them.
+	// hosts are those that the voters advertise. Only newer versions report them.
 	hosts map[int32][]string
 }
 
@@ -31,12 +31,13 @@ type follower struct {
 	voter bool
 	// lag in records.
 	lag int64
-	// asked is when it last asked for more, in milliseconds of the leader's clock.
-	asked int64
-	// heard says that this was lately, caughtUp that it had everything lately.
-	heard, caughtUp bool
+	// lastFetch is the time of its last fetch, in milliseconds of the leader's clock.
+	lastFetch int64
+	// fetchedRecently is true if that was within fetchTimeout, and caughtUp if it had the whole log within that time.
+	fetchedRecently, caughtUp bool
 }
 
+// quorumOf converts a DescribeQuorum response.
 func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
 		return nil, errors.New("the answer about the quorum of controllers is empty")
@@ -49,17 +50,18 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 		return nil, err
 	}
 	q := &quorum{leader: p.LeaderID, epoch: p.LeaderEpoch, nodes: map[int32]follower{}, replaced: map[int32]string{}, hosts: map[int32][]string{}}
-	// The leader's own times are its clock, by which it takes those of the others.
+	// The leader's own last fetch is the current time on its clock, which also stamps the fetches of the others.
 	var now, end int64
 	for _, v := range p.CurrentVoters {
 		if v.ReplicaID == q.leader {
-			now, end = v.LastFetchTimestamp, v.LogEndOffset
+			now = v.LastFetchTimestamp
+			end = v.LogEndOffset
 		}
 	}
 	if now <= 0 {
 		return nil, errors.New("nobody tells who leads, or when the leader heard from the others; Kafka before 3.3 does not")
 	}
-	q.note(p, now, end)
+	q.addReplicas(p, now, end)
 	for _, node := range r.Nodes {
 		for _, l := range node.Listeners {
 			q.hosts[node.NodeID] = append(q.hosts[node.NodeID], l.Host)
@@ -68,24 +70,26 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 	return q, nil
 }
 
-// note finds the process that has each node's number now. A dynamic quorum knows a replica by its number and the ID of
-// its directory (KIP-853). So a node on a new disk is listed twice: as what it was, and as an observer. The leader
-// forgets an observer after five minutes, and a voter only when somebody removes it.
-func (q *quorum) note(p kmsg.DescribeQuorumResponseTopicPartition, now, end int64) {
-	of := func(s kmsg.DescribeQuorumResponseTopicPartitionReplicaState, voter bool) follower {
+// addReplicas fills q.nodes with the process that has each node's number now, and q.replaced with the voters that were superseded.
+// A dynamic quorum knows a replica by its number and the ID of its directory (KIP-853). So a node on a new disk is listed twice: as the
+// voter that it was, and as an observer. The leader forgets an observer after five minutes, and a voter only when it is removed.
+func (q *quorum) addReplicas(p kmsg.DescribeQuorumResponseTopicPartition, now, end int64) {
+	toFollower := func(s kmsg.DescribeQuorumResponseTopicPartitionReplicaState, voter bool) follower {
 		return follower{
-			voter: voter, lag: max(0, end-s.LogEndOffset), asked: s.LastFetchTimestamp,
-			heard: now-s.LastFetchTimestamp <= fetchTimeout, caughtUp: now-s.LastCaughtUpTimestamp <= fetchTimeout,
+			voter: voter, lag: max(0, end-s.LogEndOffset), lastFetch: s.LastFetchTimestamp,
+			fetchedRecently: now-s.LastFetchTimestamp <= fetchTimeout, caughtUp: now-s.LastCaughtUpTimestamp <= fetchTimeout,
 		}
 	}
 	for _, s := range p.Observers {
-		if other, twice := q.nodes[s.ReplicaID]; !twice || s.LastFetchTimestamp > other.asked {
-			q.nodes[s.ReplicaID] = of(s, false)
+		other, listedTwice := q.nodes[s.ReplicaID]
+		if !listedTwice || s.LastFetchTimestamp > other.lastFetch {
+			q.nodes[s.ReplicaID] = toFollower(s, false)
 		}
 	}
 	for _, s := range p.CurrentVoters {
-		voter := of(s, true)
-		if observer, twice := q.nodes[s.ReplicaID]; twice && !voter.heard && observer.asked > voter.asked {
+		voter := toFollower(s, true)
+		observer, listedTwice := q.nodes[s.ReplicaID]
+		if listedTwice && !voter.fetchedRecently && observer.lastFetch > voter.lastFetch {
 			q.replaced[s.ReplicaID] = base64.RawURLEncoding.EncodeToString(s.ReplicaDirectoryID[:])
 		} else {
 			q.nodes[s.ReplicaID] = voter
@@ -93,7 +97,7 @@ func (q *quorum) note(p kmsg.DescribeQuorumResponseTopicPartition, now, end int6
 	}
 }
 
-// formerName is the name in facts of a voter whose node has another directory now.
+// formerName returns the name in facts of a voter whose node has another directory now.
 func formerName(node int32, directory string) string {
 	return fmt.Sprintf("node-%d@%s", node, directory)
 }

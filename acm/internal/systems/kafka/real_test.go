@@ -85,9 +85,9 @@ func asRecorded(t *testing.T, secrets, name string) {
 	recordings.Check(t, name, func() any {
 		// The collector asks everything again, on the connections that it has: a login may take longer than it waits.
 		all = recorded{}
-		clear(c.complete)
+		clear(c.disksCheckedAt)
 		for _, client := range c.clients {
-			client.answers = nil
+			client.supportedKeys = nil
 		}
 		_, err := c.Collect(t.Context(), realPods(), time.Now())
 		require.NoError(t, err)

@@ -18,39 +18,41 @@ const (
 	portAnnotation = "assent.dev/mongodb-port"
 )
 
-// Kind makes collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
-// tls.key for TLS. An empty dir means that the servers want nothing.
+// Kind returns the constructor of collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
+// tls.key for TLS. With an empty dir there are no credentials.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		port, servers := collectorapi.Port(settings, defaultPort), client.NewServers(collectorapi.Credentials(dir, a, settings), a.Namespace)
-		all := &sets{hosts: map[string]string{}}
+		port := collectorapi.Port(settings, defaultPort)
+		servers := client.NewServers(collectorapi.Credentials(dir, a, settings), a.Namespace)
+		all := &replicaSets{hosts: map[string]string{}}
 		return &ask.Each[member]{
 			Question: func(ctx context.Context, p *facts.Pod) (*member, error) {
-				return look(ctx, servers, ask.Address(p, portAnnotation, port))
+				return queryMember(ctx, servers, ask.Address(p, portAnnotation, port))
 			},
 			Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[member], now time.Time) *facts.Facts {
 				used := map[string]bool{}
 				for _, p := range s.Pods().All() {
 					used[ask.Address(p, portAnnotation, port)] = true
 				}
-				servers.Keep(func(address string) bool { return used[address] })
-				return all.facts(s.Pods(), answers, decision.Unix(now))
+				servers.KeepOnly(func(address string) bool { return used[address] })
+				return all.buildFacts(s.Pods(), answers, decision.Unix(now))
 			},
 			Free: servers.Close,
 		}
 	}
 }
 
-// member is what one server says.
+// member is the answer of one server.
 type member struct {
 	*client.Status
 	// Config is nil when the server is no member.
 	Config *client.Config `json:"config,omitempty"`
-	// Backup says what shows a running backup; empty when nothing does.
+	// Backup names the sign of a running backup; empty when there is none.
 	Backup string `json:"backup,omitempty"`
 }
 
-func look(ctx context.Context, servers *client.Servers, address string) (*member, error) {
+// queryMember reads a server's status. If the server is a member of a replica set, it also reads the configuration and checks for a backup.
+func queryMember(ctx context.Context, servers *client.Servers, address string) (*member, error) {
 	status, err := servers.Status(ctx, address)
 	if err != nil {
 		return nil, err
@@ -59,16 +61,17 @@ func look(ctx context.Context, servers *client.Servers, address string) (*member
 	if len(status.Members) == 0 {
 		return m, nil
 	}
-	if m.Config, err = servers.Config(ctx, address); err != nil {
+	m.Config, err = servers.Config(ctx, address)
+	if err != nil {
 		return nil, err
 	}
-	m.Backup, err = backup(ctx, servers, address)
+	m.Backup, err = runningBackup(ctx, servers, address)
 	return m, err
 }
 
-// backup looks for the three ways to take one. mongodump shows no operation between two batches, so its connection
-// counts.
-func backup(ctx context.Context, servers *client.Servers, address string) (string, error) {
+// runningBackup returns the sign of a running backup: "fsyncLock", "mongodump", "backup cursor", or "" for none. mongodump shows no
+// operation between two batches, so its connection counts.
+func runningBackup(ctx context.Context, servers *client.Servers, address string) (string, error) {
 	var operations struct {
 		Dumps  []bson.Raw `bson:"inprog"`
 		Locked bool       `bson:"fsyncLock"`
@@ -91,8 +94,11 @@ func backup(ctx context.Context, servers *client.Servers, address string) (strin
 	for _, large := range []string{"locks", "metrics", "repl", "tcmalloc", "wiredTiger"} {
 		short = append(short, bson.E{Key: large, Value: 0})
 	}
-	if err := servers.Run(ctx, address, short, &server); err != nil || !server.Engine.CursorOpen {
+	if err := servers.Run(ctx, address, short, &server); err != nil {
 		return "", err
+	}
+	if !server.Engine.CursorOpen {
+		return "", nil
 	}
 	return "backup cursor", nil
 }

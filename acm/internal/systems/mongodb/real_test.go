@@ -218,7 +218,7 @@ func TestRealMembership(t *testing.T) {
 			written := admin.Run(t.Context(), at(0), command("appendOplogNote", 1, bson.E{Key: "data", Value: bson.M{}}), nil)
 			var status client.Status
 			asked := admin.Run(t.Context(), at(0), command("replSetGetStatus", 1), &status)
-			return written == nil && asked == nil && status.Own().Applied.Sub(status.Sees(at(2)).Applied) > 3*time.Second &&
+			return written == nil && asked == nil && status.Own().Applied.Sub(status.MemberAt(at(2)).Applied) > 3*time.Second &&
 				ct.CaughtUp(f) == 3 && *f.Members["db-2"].Lag == 0
 		})
 	})

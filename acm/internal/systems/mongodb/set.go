@@ -12,20 +12,20 @@ import (
 	"assent.dev/assent/acm/internal/systems/mongodb/client"
 )
 
-// set is what the answers of one replica set together say.
-type set struct {
+// replicaSet combines the answers of one replica set.
+type replicaSet struct {
 	answers map[string]ask.Answer[member]
 	// best is the primary, or else the member with the newest configuration; nil when no member answers.
 	best *member
-	// primary is its pod; empty when there is none.
+	// primary is the primary's pod; empty when there is none.
 	primary string
-	// configured are best's members, by pod. One without a pod is called by its host.
+	// configured has the members of best's configuration, by pod. One without a pod is listed by its host.
 	configured map[string]client.Configured
 }
 
-// configure finds the pods of best's members. PodOf has the pods by the host that they call their own. A foreign pod is
-// in another set, whatever this one lists.
-func (s *set) configure(pods *facts.Table[facts.Pod], podOf map[string]string, foreign func(pod string) bool) {
+// matchConfiguredMembers fills s.configured by finding the pod of each member. podOf has the pods by the host that each reports as its own.
+// A pod for which foreign returns true is in another set, even if this set lists it.
+func (s *replicaSet) matchConfiguredMembers(pods *facts.Table[facts.Pod], podOf map[string]string, foreign func(pod string) bool) {
 	byHost := map[string]client.Configured{}
 	for _, m := range s.best.Config.Members {
 		byHost[m.Host] = m
@@ -39,39 +39,57 @@ func (s *set) configure(pods *facts.Table[facts.Pod], podOf map[string]string, f
 	}
 }
 
-// elect finds the primary. One that was cut off calls itself PRIMARY for ten more seconds (electionTimeoutMillis).
-func (s *set) elect() {
+// findPrimary sets s.best and s.primary. A primary counts only while it reaches a majority of the voters: one that was cut off
+// reports PRIMARY for ten more seconds (electionTimeoutMillis).
+func (s *replicaSet) findPrimary() {
 	members := ask.Values(s.answers)
 	pods := slices.Sorted(maps.Keys(members))
 	for _, pod := range pods {
 		m := members[pod]
-		if m.Config != nil && (s.best == nil || cmp.Or(cmp.Compare(m.Term, s.best.Term), cmp.Compare(m.Config.Version, s.best.Config.Version)) > 0) {
+		if m.Config == nil {
+			continue
+		}
+		if s.best == nil || m.isNewerThan(s.best) {
 			s.best = m
 		}
 	}
 	for _, pod := range pods {
-		if m := members[pod]; m.State == client.Primary && m.Term == s.best.Term {
-			if voters, up := m.Config.Voters(m.Status); up > voters/2 {
-				s.best, s.primary = m, pod
-			}
+		m := members[pod]
+		if m.State != client.Primary || m.Term != s.best.Term {
+			continue
+		}
+		voters, up := m.Config.Voters(m.Status)
+		if up > voters/2 {
+			s.best = m
+			s.primary = pod
 		}
 	}
 }
 
-func (s *set) members() map[string]*facts.Member {
+// isNewerThan reports whether the member has a higher term than the other, or the same term and a newer configuration.
+func (m *member) isNewerThan(other *member) bool {
+	if m.Term != other.Term {
+		return m.Term > other.Term
+	}
+	return m.Config.Version > other.Config.Version
+}
+
+// buildMembers returns a member for each pod of the set, and for each configured host without a pod.
+func (s *replicaSet) buildMembers() map[string]*facts.Member {
 	members := map[string]*facts.Member{}
 	for pod, a := range s.answers {
-		members[pod] = s.member(pod, a)
+		members[pod] = s.buildMember(pod, a)
 	}
 	for name, c := range s.configured {
 		if members[name] == nil {
-			members[name] = s.withoutPod(c)
+			members[name] = s.memberByPrimaryView(c)
 		}
 	}
 	return members
 }
 
-func (s *set) election(tracker *election.Tracker, now float64) *facts.Election {
+// observeElection returns the set's election, or nil while no voter answers.
+func (s *replicaSet) observeElection(tracker *election.Tracker, now float64) *facts.Election {
 	if s.primary != "" {
 		return tracker.Observe(s.primary, s.best.Term, false, now)
 	}
@@ -85,10 +103,11 @@ func (s *set) election(tracker *election.Tracker, now float64) *facts.Election {
 	return tracker.ByMajority("", 0, answering, voters, now)
 }
 
-func (s *set) member(pod string, a ask.Answer[member]) *facts.Member {
+// buildMember returns the member of one pod.
+func (s *replicaSet) buildMember(pod string, a ask.Answer[member]) *facts.Member {
 	c, listed := s.configured[pod]
 	if listed && c.Arbiter && a.Failure != "" && s.primary != "" {
-		return s.withoutPod(c) // an arbiter has no users, so nobody can log in there
+		return s.memberByPrimaryView(c) // an arbiter has no users, so nobody can log in there
 	}
 	m := &facts.Member{Unknown: map[string]string{}}
 	if s.best == nil {
@@ -100,33 +119,37 @@ func (s *set) member(pod string, a ask.Answer[member]) *facts.Member {
 	case a.Value == nil:
 		a.Unanswered(m, "role", "lag")
 	case !listed:
-		m.Role, m.Healthy, m.CaughtUp = facts.RoleObserver, new(true), new(false)
+		m.Role = facts.RoleObserver
+		m.Healthy = new(true)
+		m.CaughtUp = new(false)
 		m.SetUnknown("the server is no member of the replica set", "lag")
 	case s.primary == "":
 		m.Healthy = new(true)
 		m.SetUnknown("there is no primary", "role", "caught_up", "lag")
 	default:
-		s.describe(m, c, a.Value.State)
+		s.setStateFromPrimary(m, c, a.Value.State)
 	}
 	return m
 }
 
-// withoutPod tells of a member by the primary's word alone.
-func (s *set) withoutPod(c client.Configured) *facts.Member {
+// memberByPrimaryView returns a member that cannot be asked itself, from the primary's view alone.
+func (s *replicaSet) memberByPrimaryView(c client.Configured) *facts.Member {
 	m := &facts.Member{Voter: new(c.Votes > 0), Unknown: map[string]string{}}
 	if s.primary == "" {
 		m.SetUnknown("it has no pod, and there is no primary", "role", "healthy", "caught_up", "lag")
 	} else {
-		s.describe(m, c, s.best.Sees(c.Host).State)
+		s.setStateFromPrimary(m, c, s.best.MemberAt(c.Host).State)
 	}
 	return m
 }
 
-// describe tells of a member that calls its own state so, while there is a primary.
-func (s *set) describe(m *facts.Member, c client.Configured, state string) {
-	seen := s.best.Sees(c.Host)
-	m.Role, m.Healthy = facts.RoleFollower, new(seen.Health == 1)
-	m.CaughtUp = new(*m.Healthy && seen.State == state && (state == client.Primary || state == client.Secondary || state == client.Arbiter))
+// setStateFromPrimary sets a member's role, health and lag from the primary's view. state is the one that the member itself reports.
+func (s *replicaSet) setStateFromPrimary(m *facts.Member, c client.Configured, state string) {
+	seen := s.best.MemberAt(c.Host)
+	m.Role = facts.RoleFollower
+	m.Healthy = new(seen.Health == 1)
+	isSteady := state == client.Primary || state == client.Secondary || state == client.Arbiter
+	m.CaughtUp = new(*m.Healthy && seen.State == state && isSteady)
 	switch {
 	case seen.Self:
 		m.Role = facts.RoleLeader
@@ -142,26 +165,29 @@ func (s *set) describe(m *facts.Member, c client.Configured, state string) {
 	m.Lag = new(max(0, s.best.Own().Applied.Sub(seen.Applied).Seconds()-float64(c.Delay)))
 }
 
-// shard has those that count for w: majority. A delayed member acknowledges too late to count at all.
-func (s *set) shard(members map[string]*facts.Member) *facts.Shard {
+// buildShard returns a shard of the members that count for w: majority. A delayed member acknowledges too late to count at all.
+func (s *replicaSet) buildShard(members map[string]*facts.Member) *facts.Shard {
 	shard := &facts.Shard{Leader: s.primary, MinInSync: s.best.WriteMajority}
 	for _, name := range slices.Sorted(maps.Keys(s.configured)) {
-		if c := s.configured[name]; c.Votes > 0 && !c.Arbiter && c.Delay == 0 {
-			shard.Replicas = append(shard.Replicas, name)
-			if caughtUp := members[name].CaughtUp; caughtUp != nil && *caughtUp {
-				shard.InSync = append(shard.InSync, name)
-			}
+		c := s.configured[name]
+		if c.Votes <= 0 || c.Arbiter || c.Delay != 0 {
+			continue
+		}
+		shard.Replicas = append(shard.Replicas, name)
+		if caughtUp := members[name].CaughtUp; caughtUp != nil && *caughtUp {
+			shard.InSync = append(shard.InSync, name)
 		}
 	}
 	return shard
 }
 
-// raw names the voters, and the secondaries that could be elected. One with priority 0 never is, and hidden or delayed
+// rawFacts returns the voters, and the secondaries that could be elected. One with priority 0 never is, and hidden or delayed
 // members must have that priority (MongoDB's manual, "Priority 0 Replica Set Members").
-func (s *set) raw(members map[string]*facts.Member) map[string]any {
+func (s *replicaSet) rawFacts(members map[string]*facts.Member) map[string]any {
 	voters, candidates := []any{}, []any{}
 	for _, name := range slices.Sorted(maps.Keys(s.configured)) {
-		c, m := s.configured[name], members[name]
+		c := s.configured[name]
+		m := members[name]
 		if c.Votes > 0 {
 			voters = append(voters, name)
 		}

@@ -104,15 +104,15 @@ func TestEachOfTwoReplicaSetsOfOneNameIsJudgedByItself(t *testing.T) {
 func TestTheMembersOfASetThatHasFallenSilentAreNotRemoved(t *testing.T) {
 	var a answers
 	replay.Read(t, "two_sets", &a)
-	all, pods := &sets{hosts: map[string]string{}}, ct.PodsOf(a)
-	all.facts(pods, a, 1)
+	all, pods := &replicaSets{hosts: map[string]string{}}, ct.PodsOf(a)
+	all.buildFacts(pods, a, 1)
 	a["db-2"], a["db-3"] = ask.Answer[member]{Refused: "nothing listens"}, ask.Answer[member]{Failure: "no answer"}
 	for now := range 2 {
-		f := all.facts(pods, a, float64(2+now))
+		f := all.buildFacts(pods, a, float64(2+now))
 		require.Nil(t, ct.Raw(f, "hosts"))
 		require.Nil(t, f.Election)
 	}
 	delete(a, "db-2")
 	delete(a, "db-3")
-	require.Equal(t, &facts.Election{Leader: "db-0", Since: 1}, all.facts(ct.PodsOf(a), a, 4).Election, "until its pods are gone")
+	require.Equal(t, &facts.Election{Leader: "db-0", Since: 1}, all.buildFacts(ct.PodsOf(a), a, 4).Election, "until its pods are gone")
 }

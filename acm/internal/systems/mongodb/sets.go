@@ -11,27 +11,29 @@ import (
 	"assent.dev/assent/acm/internal/systems/mongodb/client"
 )
 
-// sets are the replica sets of one application, such as the shards of a cluster. Mostly there is one.
-type sets struct {
-	// hosts and homes remember which member each pod was, and of which set.
-	hosts, homes map[string]string
-	elections    map[string]election.Tracker
+// replicaSets tracks the replica sets of one application, such as the shards of a cluster. Usually there is one.
+type replicaSets struct {
+	// hosts and setOfPod remember, by pod, which member it was and of which set.
+	hosts, setOfPod map[string]string
+	elections       map[string]election.Tracker
 }
 
-// divide gives each pod to one set. Pods that no set lists go to the first.
-func (all *sets) divide(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]*set {
+// groupBySet assigns each pod to one replica set, and returns the sets by name. Pods that no set lists go to the first.
+func (all *replicaSets) groupBySet(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]*replicaSet {
 	podOf := match.ByAnswer(all.hosts, answers, func(a ask.Answer[member]) string {
 		if a.Value == nil {
 			return ""
 		}
 		return a.Value.Own().Host
 	})
-	found, homes := map[string]*set{}, map[string]string{}
+	found := map[string]*replicaSet{}
+	setOfPod := map[string]string{}
 	add := func(pod, name string) {
 		if found[name] == nil {
-			found[name] = &set{answers: map[string]ask.Answer[member]{}, configured: map[string]client.Configured{}}
+			found[name] = &replicaSet{answers: map[string]ask.Answer[member]{}, configured: map[string]client.Configured{}}
 		}
-		found[name].answers[pod], homes[pod] = answers[pod], name
+		found[name].answers[pod] = answers[pod]
+		setOfPod[pod] = name
 	}
 	for pod, m := range ask.Values(answers) {
 		if m.Config != nil {
@@ -39,27 +41,30 @@ func (all *sets) divide(pods *facts.Table[facts.Pod], answers map[string]ask.Ans
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(found)) {
-		found[name].elect()
-		found[name].configure(pods, podOf, func(pod string) bool { return hasKey(homes, pod) && homes[pod] != name })
+		found[name].findPrimary()
+		isInOtherSet := func(pod string) bool { return hasKey(setOfPod, pod) && setOfPod[pod] != name }
+		found[name].matchConfiguredMembers(pods, podOf, isInOtherSet)
 		for pod := range found[name].configured {
 			if hasKey(answers, pod) {
 				add(pod, name)
 			}
 		}
 	}
-	// A set of which nobody answers is still there. Its members must not pass for removed.
-	for pod, home := range all.homes {
-		if !hasKey(homes, pod) && hasKey(answers, pod) && answers[pod].Value == nil && (found[home] == nil || found[home].best == nil) {
-			add(pod, home)
+	// A set of which no member answers still exists. Its members must not be taken for removed ones.
+	for pod, lastSet := range all.setOfPod {
+		isUnanswered := hasKey(answers, pod) && answers[pod].Value == nil
+		setIsUnanswered := found[lastSet] == nil || found[lastSet].best == nil
+		if !hasKey(setOfPod, pod) && isUnanswered && setIsUnanswered {
+			add(pod, lastSet)
 		}
 	}
-	all.homes = maps.Clone(homes)
+	all.setOfPod = maps.Clone(setOfPod)
 	first := ""
 	if len(found) > 0 {
 		first = slices.Min(slices.Collect(maps.Keys(found)))
 	}
 	for pod := range answers {
-		if !hasKey(homes, pod) {
+		if !hasKey(setOfPod, pod) {
 			add(pod, first)
 		}
 	}
@@ -71,36 +76,44 @@ func hasKey[V any](m map[string]V, key string) bool {
 	return has
 }
 
-// facts judges each set by itself. The election is that of the set which is least settled, and shards and hosts are
-// known only if they are of every set.
-func (all *sets) facts(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member], now float64) *facts.Facts {
-	found := all.divide(pods, answers)
+// buildFacts returns the facts of all sets, each judged by itself. The election is that of the least settled set. Shards and hosts are
+// known only if they are known for every set.
+func (all *replicaSets) buildFacts(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member], now float64) *facts.Facts {
+	found := all.groupBySet(pods, answers)
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}}
-	shards, hosts, told, trackers := map[string]*facts.Shard{}, map[string]any{}, map[string]any{}, map[string]election.Tracker{}
+	shards := map[string]*facts.Shard{}
+	hosts := map[string]any{}
+	rawSets := map[string]any{}
+	trackers := map[string]election.Tracker{}
 	for i, name := range slices.Sorted(maps.Keys(found)) {
-		s, tracker := found[name], all.elections[name]
-		members, e := s.members(), s.election(&tracker, now)
+		s := found[name]
+		members := s.buildMembers()
 		maps.Copy(f.Members, members)
-		if trackers[name] = tracker; i == 0 || lessSettled(e, f.Election) {
+		tracker := all.elections[name]
+		e := s.observeElection(&tracker, now)
+		trackers[name] = tracker
+		if i == 0 || lessSettled(e, f.Election) {
 			f.Election = e
 		}
 		if len(found) == 1 {
 			name = "data"
 		}
 		if s.primary != "" {
-			shards[name] = s.shard(members)
+			shards[name] = s.buildShard(members)
 		}
 		if s.best != nil {
-			told[name] = s.raw(members)
+			rawSets[name] = s.rawFacts(members)
 		}
 		for pod, c := range s.configured {
 			hosts[pod] = c.Host
 		}
 	}
 	all.elections = trackers
-	raw := said(answers, f.Members)
-	if f.Raw = raw; len(told) > 0 && len(told) == len(found) {
-		raw["hosts"], raw["sets"] = hosts, told
+	raw := rawMemberFacts(answers, f.Members)
+	f.Raw = raw
+	if len(rawSets) > 0 && len(rawSets) == len(found) {
+		raw["hosts"] = hosts
+		raw["sets"] = rawSets
 	}
 	if len(shards) > 0 && len(shards) == len(found) {
 		f.Shards = shards
@@ -108,7 +121,7 @@ func (all *sets) facts(pods *facts.Table[facts.Pod], answers map[string]ask.Answ
 	return f
 }
 
-// lessSettled orders elections: unknown, without a leader, and then from the newest leader to the oldest.
+// lessSettled reports whether a comes before b in this order: unknown, without a leader, and then from the newest leader to the oldest.
 func lessSettled(a, b *facts.Election) bool {
 	switch {
 	case a == nil || b == nil:
@@ -119,15 +132,15 @@ func lessSettled(a, b *facts.Election) bool {
 	return a.Since > b.Since
 }
 
-// said is what the servers said, for a bundle's own rules.
-func said(answers map[string]ask.Answer[member], rows map[string]*facts.Member) map[string]any {
+// rawMemberFacts returns the state, lag and backup of each server that answers, for a bundle's own rules.
+func rawMemberFacts(answers map[string]ask.Answer[member], rows map[string]*facts.Member) map[string]any {
 	members, backups := map[string]any{}, map[string]any{}
 	for pod, m := range ask.Values(answers) {
-		said := map[string]any{"state": m.State}
+		raw := map[string]any{"state": m.State}
 		if lag := rows[pod].Lag; lag != nil {
-			said["lag"] = *lag
+			raw["lag"] = *lag
 		}
-		members[pod] = said
+		members[pod] = raw
 		if m.Backup != "" {
 			backups[pod] = m.Backup
 		}

@@ -17,20 +17,22 @@ const (
 	portAnnotation = "assent.dev/mysql-port"
 )
 
-// Kind makes collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
+// Kind returns the constructor of collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
 // tls.key for TLS. Without them the user is assent, and has no password.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		port, secrets := collectorapi.Port(settings, defaultPort), collectorapi.Credentials(dir, a, settings)
+		port := collectorapi.Port(settings, defaultPort)
+		secrets := collectorapi.Credentials(dir, a, settings)
 		var tracker election.Tracker
-		outside := newOutsiders()
+		podless := newPodlessTracker()
 		return &ask.Each[client.State]{
 			Question: func(ctx context.Context, p *facts.Pod) (*client.State, error) {
 				return client.Ask(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
 			},
 			Facts: func(_ *facts.Snapshot, answers map[string]ask.Answer[client.State], now time.Time) *facts.Facts {
-				g, at := newGroup(answers), decision.Unix(now)
-				return g.facts(&tracker, outside.observe(g, at), at)
+				g := newGroup(answers)
+				at := decision.Unix(now)
+				return g.buildFacts(&tracker, podless.podlessMembers(g, at), at)
 			},
 		}
 	}

@@ -10,17 +10,18 @@ import (
 	"assent.dev/assent/acm/internal/systems/mysql/client"
 )
 
-// group is what all answers together say.
+// group combines the answers of one collection.
 type group struct {
 	answers map[string]ask.Answer[client.State]
-	// states are of the pods that answer, and serving of those that reach a majority.
+	// states has the pods that answer, and serving those of them that reach a majority.
 	states, serving map[string]*client.State
-	// primary is its pod; empty when there is none.
+	// primary is the primary's pod; empty when there is none.
 	primary string
 	// named counts the serving members that call a UUID their primary.
 	named map[string]int
 }
 
+// newGroup combines the answers and finds the primary.
 func newGroup(answers map[string]ask.Answer[client.State]) *group {
 	g := &group{answers: answers, states: ask.Values(answers), serving: map[string]*client.State{}, named: map[string]int{}}
 	for pod, s := range g.states {
@@ -43,16 +44,19 @@ func newGroup(answers map[string]ask.Answer[client.State]) *group {
 	return g
 }
 
-func (g *group) facts(tracker *election.Tracker, outside map[string]client.Member, now float64) *facts.Facts {
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: g.raw(outside)}
+// buildFacts converts the answers to facts. podless has the members without a pod, by UUID.
+func (g *group) buildFacts(tracker *election.Tracker, podless map[string]client.Member, now float64) *facts.Facts {
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: g.rawFacts(podless)}
 	for pod, a := range g.answers {
-		f.Members[pod] = g.member(pod, a)
+		f.Members[pod] = g.buildMember(pod, a)
 	}
 	leader := g.primary
-	for uuid, seen := range outside {
-		m := g.outsider(seen)
-		if f.Members[rowName(uuid)] = m; *m.CaughtUp && election.Wins(uuid, g.named) {
-			leader, m.Role = rowName(uuid), facts.RoleLeader
+	for uuid, seen := range podless {
+		m := g.podlessRow(seen)
+		f.Members[rowName(uuid)] = m
+		if *m.CaughtUp && election.Wins(uuid, g.named) {
+			leader = rowName(uuid)
+			m.Role = facts.RoleLeader
 		}
 	}
 	if len(g.states) == 0 {
@@ -63,17 +67,22 @@ func (g *group) facts(tracker *election.Tracker, outside map[string]client.Membe
 	return f
 }
 
-func (g *group) member(pod string, a ask.Answer[client.State]) *facts.Member {
+// buildMember returns the member of one pod.
+func (g *group) buildMember(pod string, a ask.Answer[client.State]) *facts.Member {
 	m := &facts.Member{Voter: new(true), Unknown: map[string]string{}}
 	s := a.Value
 	switch {
 	case s == nil:
 		a.Unanswered(m, "role", "lag")
-	case g.serving[pod] == nil, g.primary != "" && !g.states[g.primary].Sees(s.UUID).Votes():
-		m.Healthy, m.CaughtUp = new(false), new(false)
+	case g.serving[pod] == nil, g.isDroppedByPrimary(s):
+		m.Healthy = new(false)
+		m.CaughtUp = new(false)
 		m.SetUnknown("the server is in no group that has a majority; it calls itself "+s.Own().State, "role", "lag")
 	default:
-		m.Role, m.Healthy, m.CaughtUp, m.Lag = facts.RoleFollower, new(true), new(s.Own().State == client.Online), new(s.Own().Queue)
+		m.Role = facts.RoleFollower
+		m.Healthy = new(true)
+		m.CaughtUp = new(s.Own().State == client.Online)
+		m.Lag = new(s.Own().Queue)
 		if pod == g.primary {
 			m.Role = facts.RoleLeader
 		}
@@ -81,41 +90,55 @@ func (g *group) member(pod string, a ask.Answer[client.State]) *facts.Member {
 	return m
 }
 
-// raw is what the members said, for a bundle's own rules.
-func (g *group) raw(withoutPod map[string]client.Member) map[string]any {
-	members, positions, inGroup, untold, single := map[string]any{}, map[string]any{}, []any{}, []any{}, true
-	outside := map[string]*client.State{}
+// isDroppedByPrimary reports whether there is a primary, and it does not count the server as a voter.
+func (g *group) isDroppedByPrimary(s *client.State) bool {
+	return g.primary != "" && !g.states[g.primary].MemberByUUID(s.UUID).Votes()
+}
+
+// rawFacts returns the members' states and positions, for a bundle's own rules.
+func (g *group) rawFacts(withoutPod map[string]client.Member) map[string]any {
+	members := map[string]any{}
+	positions := map[string]any{}
+	inGroup := []any{}
+	withoutPosition := []any{}
+	singlePrimary := true
+	outsideGroup := map[string]*client.State{}
 	for _, pod := range slices.Sorted(maps.Keys(g.answers)) {
 		s := g.states[pod]
 		if s == nil {
-			untold = append(untold, pod)
+			withoutPosition = append(withoutPosition, pod)
 			continue
 		}
-		members[pod], single = map[string]any{"state": s.Own().State, "lag": s.Own().Queue}, single && s.SinglePrimary
+		members[pod] = map[string]any{"state": s.Own().State, "lag": s.Own().Queue}
+		singlePrimary = singlePrimary && s.SinglePrimary
 		if s.Own().Votes() {
-			inGroup, untold = append(inGroup, pod), append(untold, pod)
+			inGroup = append(inGroup, pod)
+			withoutPosition = append(withoutPosition, pod)
 		} else {
-			outside[pod], positions[pod] = s, s.Position().Name()
+			outsideGroup[pod] = s
+			positions[pod] = s.Position().Name()
 		}
 	}
 	for uuid, m := range withoutPod {
 		members[rowName(uuid)] = map[string]any{"state": m.State, "lag": m.Queue}
 	}
-	raw := map[string]any{"members": members, "positions": positions, "untold": untold}
+	raw := map[string]any{"members": members, "positions": positions, "untold": withoutPosition}
 	if len(g.states) > 0 {
-		raw["group"], raw["split"], raw["single_primary"] = inGroup, g.split(), single
+		raw["group"] = inGroup
+		raw["split"] = g.isSplit()
+		raw["single_primary"] = singlePrimary
 	}
-	if pod := first(outside); pod != "" {
+	if pod := mostAdvancedPod(outsideGroup); pod != "" {
 		raw["first"] = pod
 	}
 	return raw
 }
 
-// split says whether two members with a majority each do not know of each other.
-func (g *group) split() bool {
+// isSplit reports whether two members each have a majority, and neither lists the other.
+func (g *group) isSplit() bool {
 	for _, a := range g.serving {
 		for _, b := range g.serving {
-			if a.Sees(b.UUID).State == client.Offline && b.Sees(a.UUID).State == client.Offline {
+			if a.MemberByUUID(b.UUID).State == client.Offline && b.MemberByUUID(a.UUID).State == client.Offline {
 				return true
 			}
 		}
@@ -123,12 +146,12 @@ func (g *group) split() bool {
 	return false
 }
 
-// first is the pod that goes before all others; empty when there is none.
-func first(states map[string]*client.State) string {
+// mostAdvancedPod returns the pod that goes before all others, by State.GoesBefore, or "" if there is none.
+func mostAdvancedPod(states map[string]*client.State) string {
 	for pod, s := range states {
 		before := 0
 		for _, other := range states {
-			if s.Before(other) {
+			if s.GoesBefore(other) {
 				before++
 			}
 		}

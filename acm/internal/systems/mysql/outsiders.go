@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -14,22 +13,27 @@ import (
 // maxMembers is the size of the largest group (MySQL's manual, "Group Replication Limitations").
 const maxMembers = 9
 
-// outsiders follows the group's members that no pod of the application runs.
-type outsiders struct {
-	// known is the UUID that each pod told last.
+// podlessTracker remembers the group's members that no pod of the application runs.
+type podlessTracker struct {
+	// known has the UUID that each pod reported last.
 	known map[string]string
 	// Podless has UUIDs as keys and as rows.
 	match.Podless
 }
 
-func newOutsiders() *outsiders {
-	return &outsiders{known: map[string]string{}, Podless: match.Podless{Ours: map[string]bool{}}}
+func newPodlessTracker() *podlessTracker {
+	return &podlessTracker{known: map[string]string{}, Podless: match.Podless{Ours: map[string]bool{}}}
 }
 
-// observe returns the members without a pod, by UUID. One that the group has forgotten is Offline.
-func (o *outsiders) observe(g *group, now float64) map[string]client.Member {
-	listed := g.listed()
-	podOf := match.ByAnswer(o.known, g.answers, func(a ask.Answer[client.State]) string { return cmp.Or(a.Value, &client.State{}).UUID })
+// podlessMembers updates the tracker, and returns the members without a pod, by UUID. One that the group has forgotten is Offline.
+func (o *podlessTracker) podlessMembers(g *group, now float64) map[string]client.Member {
+	listed := g.listedMembers()
+	podOf := match.ByAnswer(o.known, g.answers, func(a ask.Answer[client.State]) string {
+		if a.Value == nil {
+			return ""
+		}
+		return a.Value.UUID
+	})
 	maps.DeleteFunc(o.Ours, func(uuid string, _ bool) bool { return listed[uuid].UUID == "" })
 	for uuid := range podOf {
 		o.Ours[uuid] = true
@@ -40,24 +44,25 @@ func (o *outsiders) observe(g *group, now float64) map[string]client.Member {
 	for uuid := range o.Seen {
 		found[uuid] = client.Member{UUID: uuid, State: client.Offline}
 	}
-	// A pod that has never answered may run any member that is new here. It holds the others up by itself.
-	nameless := len(g.answers) - len(o.known)
+	// A new member may belong to a pod that has never answered. It gets no row, since that pod already blocks the other pods' steps.
+	unidentifiedPods := len(g.answers) - len(o.known)
 	for _, uuid := range slices.Sorted(maps.Keys(listed)) {
-		met := o.Has(uuid)
-		if !met && nameless > 0 {
-			nameless--
+		isRemembered := o.Has(uuid)
+		if !isRemembered && unidentifiedPods > 0 {
+			unidentifiedPods--
 			continue
 		}
 		found[uuid] = listed[uuid]
-		if met || listed[uuid].Votes() && !o.Ours[uuid] {
+		isForeignVoter := listed[uuid].Votes() && !o.Ours[uuid]
+		if isRemembered || isForeignVoter {
 			o.Note(uuid, match.Sighting{Key: uuid, At: now}, maxMembers)
 		}
 	}
 	return found
 }
 
-// listed are the members that any pod in a group lists, by UUID. Views differ for moments, and the worst one counts.
-func (g *group) listed() map[string]client.Member {
+// listedMembers returns the members that any pod in a group lists, by UUID. Views differ for moments, and the worst state counts.
+func (g *group) listedMembers() map[string]client.Member {
 	rank := map[string]int{client.Recovering: 1, client.Online: 2}
 	listed := map[string]client.Member{}
 	for _, pod := range slices.Sorted(maps.Keys(g.states)) {
@@ -65,7 +70,8 @@ func (g *group) listed() map[string]client.Member {
 			continue
 		}
 		for _, m := range g.states[pod].Members {
-			if before, met := listed[m.UUID]; !met || rank[m.State] < rank[before.State] {
+			before, isListed := listed[m.UUID]
+			if !isListed || rank[m.State] < rank[before.State] {
 				listed[m.UUID] = m
 			}
 		}
@@ -75,13 +81,16 @@ func (g *group) listed() map[string]client.Member {
 
 func rowName(uuid string) string { return "member-" + uuid }
 
-// outsider is the row of a member without a pod. Nobody asks it, so it is what the group says of it.
-func (g *group) outsider(seen client.Member) *facts.Member {
+// podlessRow returns the row of a member without a pod. The collector cannot ask that member, so it uses the group's view.
+func (g *group) podlessRow(seen client.Member) *facts.Member {
 	m := &facts.Member{Voter: new(true), Healthy: new(false), CaughtUp: new(false), Unknown: map[string]string{}}
 	if !seen.Votes() || len(g.serving) == 0 {
 		m.SetUnknown("no pod runs this member, and it is in no group that has a majority", "role", "lag")
 		return m
 	}
-	m.Role, m.Healthy, m.CaughtUp, m.Lag = facts.RoleFollower, new(true), new(seen.State == client.Online), new(seen.Queue)
+	m.Role = facts.RoleFollower
+	m.Healthy = new(true)
+	m.CaughtUp = new(seen.State == client.Online)
+	m.Lag = new(seen.Queue)
 	return m
 }

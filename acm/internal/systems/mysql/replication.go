@@ -15,25 +15,27 @@ import (
 	"assent.dev/assent/acm/internal/systems/mysql/client"
 )
 
-// longestFallback is the longest semi-synchronous time-out, in milliseconds, that counts as one. People who want none
-// write a huge number.
+// longestFallback is the longest semi-synchronous time-out, in milliseconds, that counts as a fallback. People who want none
+// set a huge number.
 const longestFallback = 60_000
 
-// ReplicationKind makes collectors for a primary with replicas. They log in as those of Kind do.
+// ReplicationKind returns the constructor of collectors for a primary with replicas. They log in as those of Kind do.
 func ReplicationKind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		port, secrets := collectorapi.Port(settings, defaultPort), collectorapi.Credentials(dir, a, settings)
+		port := collectorapi.Port(settings, defaultPort)
+		secrets := collectorapi.Credentials(dir, a, settings)
 		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
 			return client.AskReplication(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
-		}, describe)
+		}, describeServer)
 	}
 }
 
-func describe(r *client.Replication) *replicas.Server {
+// describeServer converts a server's answer for package replicas.
+func describeServer(r *client.Replication) *replicas.Server {
 	v := r.Variables
 	s := &replicas.Server{ID: v["server_id"], Log: cmp.Or(v["server_uuid"], v["server_id"])}
 	for _, log := range r.Logs {
-		s.Ends = append(s.Ends, position(log, "log_name", "file_size"))
+		s.Ends = append(s.Ends, positionOf(log, "log_name", "file_size"))
 	}
 	for _, row := range r.Replicas {
 		id := row["server_id"]
@@ -41,32 +43,34 @@ func describe(r *client.Replication) *replicas.Server {
 	}
 	if v["rpl_semi_sync_source_enabled"] == "ON" {
 		// MariaDB always waits for one.
-		s.Needed = int(min(max(1, number(v["rpl_semi_sync_source_wait_for_replica_count"])), 1<<16))
-		s.FallsBack = number(v["rpl_semi_sync_source_timeout"]) <= longestFallback
+		s.Needed = int(min(max(1, intOrZero(v["rpl_semi_sync_source_wait_for_replica_count"])), 1<<16))
+		s.FallsBack = intOrZero(v["rpl_semi_sync_source_timeout"]) <= longestFallback
 	}
-	if len(r.Sources) > 0 && !promoted(r) {
+	if len(r.Sources) > 0 && !isPromotedReplica(r) {
 		s.Source = sourceOf(r.Sources[0])
 		s.Source.Acknowledges = v["rpl_semi_sync_replica_status"] == "ON"
 	}
 	return s
 }
 
-// promoted says that a former replica is the primary, and nobody has run RESET REPLICA ALL.
-func promoted(r *client.Replication) bool {
+// isPromotedReplica reports whether a former replica is now the primary, although it still names a source because nobody has run
+// RESET REPLICA ALL.
+func isPromotedReplica(r *client.Replication) bool {
 	row := r.Sources[0]
-	return row["replica_io_running"] == "No" && row["replica_sql_running"] == "No" && r.Variables["read_only"] == "OFF" && len(r.Replicas) > 0
+	threadsStopped := row["replica_io_running"] == "No" && row["replica_sql_running"] == "No"
+	return threadsStopped && r.Variables["read_only"] == "OFF" && len(r.Replicas) > 0
 }
 
 // logRefusals are MariaDB's ER_MASTER_FATAL_ERROR_READING_BINLOG, and MySQL's ER_SERVER_SOURCE_FATAL_ERROR_READING_BINLOG.
 // The I/O thread stops then, because the source has purged that log, or has lost data that the replica has.
 var logRefusals = []string{"1236", "13114"}
 
-// sourceOf goes by positions. Seconds_Behind_Source is 0 when all that has arrived is applied, however little that is
-// (MySQL's manual, "SHOW REPLICA STATUS Statement").
+// sourceOf converts a row of SHOW REPLICA STATUS. It uses positions, because Seconds_Behind_Source is 0 when all that has arrived is applied,
+// however little that is (MySQL's manual, "SHOW REPLICA STATUS Statement").
 func sourceOf(row client.Row) *replicas.Source {
 	source := &replicas.Source{
-		Host: row["source_host"], Log: cmp.Or(row["source_uuid"], row["source_server_id"]), Delayed: number(row["sql_delay"]) > 0,
-		Received: position(row, "source_log_file", "read_source_log_pos"), Applied: position(row, "relay_source_log_file", "exec_source_log_pos"),
+		Host: row["source_host"], Log: cmp.Or(row["source_uuid"], row["source_server_id"]), Delayed: intOrZero(row["sql_delay"]) > 0,
+		Received: positionOf(row, "source_log_file", "read_source_log_pos"), Applied: positionOf(row, "relay_source_log_file", "exec_source_log_pos"),
 	}
 	switch {
 	case slices.Contains(logRefusals, row["last_io_errno"]):
@@ -74,22 +78,23 @@ func sourceOf(row client.Row) *replicas.Source {
 		source.Problem = "its source cannot send the binary log that it requests (Last_IO_Errno " + row["last_io_errno"] + "). " +
 			"No restart helps. Find out which of the two has all data"
 	case row["replica_io_running"] != "Yes":
-		source.Problem = fmt.Sprintf("its I/O thread is not connected to its source (Last_IO_Errno %d)", number(row["last_io_errno"]))
+		source.Problem = fmt.Sprintf("its I/O thread is not connected to its source (Last_IO_Errno %d)", intOrZero(row["last_io_errno"]))
 	case row["replica_sql_running"] == "Yes":
 		source.State = replicas.Streaming
-	case number(row["last_sql_errno"]) == 0:
+	case intOrZero(row["last_sql_errno"]) == 0:
 		source.State = replicas.Paused
 	default:
-		source.Problem = fmt.Sprintf("its SQL thread has stopped with an error (Last_SQL_Errno %d)", number(row["last_sql_errno"]))
+		source.Problem = fmt.Sprintf("its SQL thread has stopped with an error (Last_SQL_Errno %d)", intOrZero(row["last_sql_errno"]))
 	}
 	return source
 }
 
-func position(row client.Row, file, offset string) replicas.Position {
-	return replicas.Position{File: row[file], Offset: number(row[offset])}
+// positionOf returns the position in the row's columns with these names.
+func positionOf(row client.Row, file, offset string) replicas.Position {
+	return replicas.Position{File: row[file], Offset: intOrZero(row[offset])}
 }
 
-func number(text string) int64 {
+func intOrZero(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64) //nolint:errcheck // 0 for no number, and the largest for one that is too large
 	return n
 }

@@ -37,7 +37,7 @@ func TestRealLoginOverTLS(t *testing.T) {
 		require.NoError(t, err)
 		var text string
 		wait.NoError(t, "the login of "+user, func() error {
-			return db.Why(db.QueryRowContext(t.Context(), "SELECT REPEAT('x', 100000)").Scan(&text))
+			return db.Cause(db.QueryRowContext(t.Context(), "SELECT REPEAT('x', 100000)").Scan(&text))
 		})
 		require.Len(t, text, 100000)
 		require.NoError(t, db.Close())

@@ -11,38 +11,45 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// cluster is what all answers together say.
+// cluster combines the answers of one collection.
 type cluster struct {
 	// answers are those of the pods, and the store's for members without a pod.
 	answers map[string]ask.Answer[member]
 	members map[string]*member
-	// leader is its pod; empty when there is none.
+	// leader is the leader's pod; empty when there is none.
 	leader string
-	// senders has the state of each pod's sender. A replica says "running" with or without one.
+	// senders has, by pod, the state of the WAL sender that sends to it. A replica reports "running" with or without one.
 	senders map[string]string
-	// waited has the sync_state of those that the leader itself sends to.
-	waited map[string]string
-	// withoutPod are the members that only the store tells of.
+	// syncStates has the sync_state of the replicas that the leader itself sends to.
+	syncStates map[string]string
+	// withoutPod has the members that only Patroni's store lists.
 	withoutPod map[string]bool
 }
 
+// newCluster combines the answers. The leader is the running holder of the lock with the highest timeline.
 func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) *cluster {
-	answers = ofOneCluster(pods, answers)
-	k := &cluster{answers: answers, members: ask.Values(answers), senders: map[string]string{}, waited: map[string]string{}, withoutPod: map[string]bool{}}
+	answers = dropIfSeveralClusters(pods, answers)
+	k := &cluster{answers: answers, members: ask.Values(answers), senders: map[string]string{}, syncStates: map[string]string{}, withoutPod: map[string]bool{}}
 	for _, pod := range slices.Sorted(maps.Keys(k.members)) {
 		m := k.members[pod]
-		leads := m.Settings != nil && (m.writes() || m.runs() && m.Role == "standby_leader")
+		holdsLock := m.Settings != nil
+		isStandbyLeader := m.isRunning() && m.Role == "standby_leader"
+		leads := holdsLock && (m.acceptsWrites() || isStandbyLeader)
 		if leads && (k.leader == "" || m.Timeline > k.members[k.leader].Timeline) {
 			k.leader = pod
 		}
 	}
 	for pod, m := range k.members {
 		for _, s := range m.Senders {
-			// A base backup has a sender of the same name.
-			if to := cmp.Or(match.Pod(pods, s.Name), s.Name); s.State == streaming || s.State == "catchup" && k.senders[to] == "" {
-				if k.senders[to] = s.State; pod == k.leader {
-					k.waited[to] = s.SyncState
-				}
+			to := cmp.Or(match.Pod(pods, s.Name), s.Name)
+			// A base backup has a sender of the same name, so a streaming sender takes precedence.
+			isOnlyCatchup := s.State == "catchup" && k.senders[to] == ""
+			if s.State != streaming && !isOnlyCatchup {
+				continue
+			}
+			k.senders[to] = s.State
+			if pod == k.leader {
+				k.syncStates[to] = s.SyncState
 			}
 		}
 	}
@@ -52,19 +59,21 @@ func newCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[memb
 	return k
 }
 
-// ofOneCluster copies the answers, without what members say if they are of several clusters. The leader of one would
-// pass for a replica of the other.
-func ofOneCluster(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]ask.Answer[member] {
-	answers, members := maps.Clone(answers), ask.Values(answers)
-	if match.HasSeveralClusters(members, func(m *member) string { return "scope " + m.Patroni.Scope }) || twoLocks(pods, members) {
+// dropIfSeveralClusters returns a copy of the answers. If they come from several clusters, all become failures, because the leader of one
+// would be taken for a replica of the other.
+func dropIfSeveralClusters(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]ask.Answer[member] {
+	members := ask.Values(answers)
+	answers = maps.Clone(answers)
+	scopeOf := func(m *member) string { return "scope " + m.Patroni.Scope } // an empty scope counts too
+	if match.HasSeveralClusters(members, scopeOf) || hasTwoLeaderLocks(pods, members) {
 		match.DropAnswers(answers)
 	}
 	return answers
 }
 
-// twoLocks says whether two members hold a lock each, and neither one's store lists the other. A scope is unique only
+// hasTwoLeaderLocks reports whether two members hold a lock each, and neither one's store lists the other. A scope is unique only
 // within one namespace of one store (dcs/__init__.py, _base_path), so a standby cluster may have that of its source.
-func twoLocks(pods *facts.Table[facts.Pod], members map[string]*member) bool {
+func hasTwoLeaderLocks(pods *facts.Table[facts.Pod], members map[string]*member) bool {
 	lacks := func(holder *member, pod string) bool {
 		return len(holder.Registered) > 0 && !slices.ContainsFunc(holder.Registered, func(r registered) bool { return match.Pod(pods, r.Name) == pod })
 	}
@@ -84,175 +93,217 @@ func (k *cluster) addWithoutPod(pods *facts.Table[facts.Pod], all []registered) 
 		if match.Pod(pods, r.Name) != "" {
 			continue
 		}
-		m := &member{State: r.state(), Role: "replica", Timeline: r.Timeline, Tags: r.Tags, storedLag: r.lag}
-		k.answers[r.Name], k.members[r.Name], k.withoutPod[r.Name] = ask.Answer[member]{Value: m}, m, true
-		// Nobody who is asked sends to a member behind another one without a pod.
-		if from, _ := r.Tags.ReplicateFrom.(string); from != "" && match.Pod(pods, from) == "" && m.runs() {
+		m := &member{State: r.memberState(), Role: "replica", Timeline: r.Timeline, Tags: r.Tags, storedLag: r.lag}
+		k.answers[r.Name] = ask.Answer[member]{Value: m}
+		k.members[r.Name] = m
+		k.withoutPod[r.Name] = true
+		// If its source has no pod either, no answer lists its sender. It counts as streaming while it runs.
+		from, _ := r.Tags.ReplicateFrom.(string)
+		if from != "" && match.Pod(pods, from) == "" && m.isRunning() {
 			k.senders[r.Name] = streaming
 		}
 	}
 }
 
-func (k *cluster) facts(tracker *election.Tracker, now float64) *facts.Facts {
+// buildFacts converts the answers to facts.
+func (k *cluster) buildFacts(tracker *election.Tracker, now float64) *facts.Facts {
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}}
 	for pod, a := range k.answers {
-		f.Members[pod] = k.member(pod, a)
+		f.Members[pod] = k.buildMember(pod, a)
 	}
-	f.Raw = k.raw(f.Members)
-	switch leader := k.members[k.leader]; {
+	f.Raw = k.rawFacts(f.Members)
+	leader := k.members[k.leader]
+	switch {
 	case leader != nil:
-		f.Election, f.Shards = tracker.Observe(k.leader, leader.Timeline, false, now), k.shards(leader)
+		f.Election = tracker.Observe(k.leader, leader.Timeline, false, now)
+		f.Shards = k.buildShards(leader)
 	case len(k.members) > 0:
-		f.Election = tracker.Observe("", 0, len(k.pods((*member).runs)) > 0, now)
+		anyRunning := len(k.podsWhoseMember((*member).isRunning)) > 0
+		f.Election = tracker.Observe("", 0, anyRunning, now)
 	default:
 		f.Election = tracker.Lose()
 	}
 	return f
 }
 
-func (k *cluster) member(pod string, a ask.Answer[member]) *facts.Member {
+// buildMember returns the member of one pod, or of a member that only the store lists.
+func (k *cluster) buildMember(pod string, a ask.Answer[member]) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
-	says, leader := a.Value, k.members[k.leader]
+	reported := a.Value
+	leader := k.members[k.leader]
 	switch {
-	case says == nil:
+	case reported == nil:
 		a.Unanswered(m, "role", "lag")
-	case says.down():
-		m.Healthy, m.CaughtUp = new(false), new(false)
-		m.SetUnknown("Patroni says: "+says.State, "role", "lag")
-	case !says.runs():
+	case reported.isDown():
+		m.Healthy = new(false)
 		m.CaughtUp = new(false)
-		m.SetUnknown("Patroni says: "+says.State, "healthy", "role", "lag")
+		m.SetUnknown("Patroni says: "+reported.State, "role", "lag")
+	case !reported.isRunning():
+		m.CaughtUp = new(false)
+		m.SetUnknown("Patroni says: "+reported.State, "healthy", "role", "lag")
 	case pod == k.leader:
-		m.Role, m.Healthy, m.CaughtUp, m.Lag = facts.RoleLeader, new(true), new(true), new(0.0)
+		m.Role = facts.RoleLeader
+		m.Healthy = new(true)
+		m.CaughtUp = new(true)
+		m.Lag = new(0.0)
 	case leader == nil:
 		m.Healthy = new(true)
 		m.SetUnknown("there is no leader", "role", "caught_up", "lag")
-	case k.restores(pod):
-		m.Role, m.Healthy, m.CaughtUp = facts.RoleObserver, new(true), new(true)
+	case k.restoresFromArchive(pod):
+		m.Role = facts.RoleObserver
+		m.Healthy = new(true)
+		m.CaughtUp = new(true)
 		m.SetUnknown("it has the tag nostream, and is as far as the archive", "lag")
 	default:
-		m.Role, m.Healthy, m.CaughtUp = facts.RoleFollower, new(true), new(k.follows(pod))
-		// Positions on different timelines cannot be compared: a replica that went its own way may be "ahead".
-		if end := cmp.Or(leader.Log.Written, leader.Log.Replayed); end != nil && says.Log.Replayed != nil && k.attached(pod) {
-			m.Lag = new(max(0, *end-*says.Log.Replayed))
-		} else if !k.attached(pod) {
-			m.SetUnknown("it does not follow the leader's timeline", "lag")
-		} else if m.Lag = says.storedLag; m.Lag == nil {
-			m.SetUnknown("it does not tell its position", "lag")
-		}
+		m.Role = facts.RoleFollower
+		m.Healthy = new(true)
+		m.CaughtUp = new(k.followsLeader(pod))
+		k.setLag(m, pod, reported, leader)
 	}
 	return m
 }
 
-// attached says whether a replica is sent the leader's timeline. Its own word is not enough: Patroni stops asking
-// PostgreSQL once the timeline has been the leader's (replica_cached_timeline).
-func (k *cluster) attached(pod string) bool {
+// setLag sets a replica's lag from its own and the leader's position, or else from the store.
+func (k *cluster) setLag(m *facts.Member, pod string, replica, leader *member) {
+	end := cmp.Or(leader.Log.Written, leader.Log.Replayed)
+	switch {
+	case !k.isOnLeadersTimeline(pod):
+		// Positions on different timelines cannot be compared: a replica that has diverged may be "ahead".
+		m.SetUnknown("it does not follow the leader's timeline", "lag")
+	case end != nil && replica.Log.Replayed != nil:
+		m.Lag = new(max(0, *end-*replica.Log.Replayed))
+	case replica.storedLag != nil:
+		m.Lag = replica.storedLag
+	default:
+		m.SetUnknown("it does not tell its position", "lag")
+	}
+}
+
+// isOnLeadersTimeline reports whether a replica has a sender and the leader's timeline. The timeline that it reports is not enough:
+// Patroni stops asking PostgreSQL once the timeline has been the leader's (replica_cached_timeline).
+func (k *cluster) isOnLeadersTimeline(pod string) bool {
 	return k.senders[pod] != "" && k.members[pod].Timeline == k.members[k.leader].Timeline
 }
 
-// follows says whether a replica gets and replays what the leader writes.
-func (k *cluster) follows(pod string) bool {
-	m, leader := k.members[pod], k.members[k.leader]
-	return m != nil && leader != nil && pod != k.leader && m.runs() && !m.writes() && k.attached(pod) && k.senders[pod] == streaming && !m.Log.Paused
-}
-
-// restores says whether a replica has the tag nostream. It gets the log from the archive alone, so it is always behind.
-func (k *cluster) restores(pod string) bool {
+// followsLeader reports whether a replica receives and replays what the leader writes.
+func (k *cluster) followsLeader(pod string) bool {
 	m := k.members[pod]
-	return m != nil && pod != k.leader && on(m.Tags.NoStream) && m.runs() && !m.writes()
+	if m == nil || k.members[k.leader] == nil || pod == k.leader {
+		return false
+	}
+	streams := k.isOnLeadersTimeline(pod) && k.senders[pod] == streaming
+	return m.isRunningReplica() && streams && !m.Log.Paused
 }
 
-// synchronous says whether the leader's commits wait for a standby (PostgreSQL's manual, pg_stat_replication).
-func (k *cluster) synchronous(pod string) bool {
-	return k.waited[pod] == "sync" || k.waited[pod] == "quorum"
+// isRunningReplica reports whether PostgreSQL runs and accepts no writes.
+func (m *member) isRunningReplica() bool {
+	return m.isRunning() && !m.acceptsWrites()
 }
 
-// shards has data, and commits where only some of its copies can acknowledge a commit.
-func (k *cluster) shards(leader *member) map[string]*facts.Shard {
+// restoresFromArchive reports whether a replica has the tag nostream. It gets the log from the archive alone, so it is always behind.
+func (k *cluster) restoresFromArchive(pod string) bool {
+	m := k.members[pod]
+	return m != nil && pod != k.leader && isOn(m.Tags.NoStream) && m.isRunningReplica()
+}
+
+// isSynchronous reports whether the leader's commits wait for this standby (PostgreSQL's manual, pg_stat_replication).
+func (k *cluster) isSynchronous(pod string) bool {
+	return k.syncStates[pod] == "sync" || k.syncStates[pod] == "quorum"
+}
+
+// buildShards returns the shard "data". It adds the shard "commits" if only some of the copies can acknowledge a commit.
+func (k *cluster) buildShards(leader *member) map[string]*facts.Shard {
 	standbys := k.standbysNeeded(leader)
-	of := func(excluded func(pod string) bool) *facts.Shard {
+	shardWithout := func(excluded func(pod string) bool) *facts.Shard {
 		shard := &facts.Shard{Leader: k.leader, Replicas: slices.DeleteFunc(slices.Sorted(maps.Keys(k.answers)), excluded), MinInSync: 1 + standbys}
-		shard.InSync = slices.DeleteFunc(slices.Clone(shard.Replicas), func(pod string) bool { return pod != k.leader && !k.follows(pod) })
+		shard.InSync = slices.DeleteFunc(slices.Clone(shard.Replicas), func(pod string) bool { return pod != k.leader && !k.followsLeader(pod) })
 		return shard
 	}
-	data, commits := of(k.restores), of(func(pod string) bool { return k.restores(pod) || k.neverSynchronous(leader, pod) })
+	data := shardWithout(k.restoresFromArchive)
+	commits := shardWithout(func(pod string) bool { return k.restoresFromArchive(pod) || k.neverSynchronous(leader, pod) })
 	if standbys == 0 || len(commits.Replicas) == len(data.Replicas) {
 		return map[string]*facts.Shard{"data": data}
 	}
 	return map[string]*facts.Shard{"data": data, "commits": commits}
 }
 
-// standbysNeeded is how many standbys must run, or commits hang. Patroni does without them unless its mode is strict.
-// PostgreSQL does not. Its rows do not tell the number of a quorum, so all are needed unless the settings do.
+// standbysNeeded returns how many standbys must run, or commits hang. Patroni's synchronous mode does without them unless it is strict.
+// PostgreSQL's own does not. pg_stat_replication does not show the size of a quorum, so all are needed unless the settings name a number.
 func (k *cluster) standbysNeeded(leader *member) int {
-	switch s := leader.Settings; {
-	case !leader.writes(), leader.synchronousMode() && !on(s.Strict):
+	s := leader.Settings
+	switch {
+	case !leader.acceptsWrites(), leader.synchronousMode() && !isOn(s.Strict):
 		return 0
 	case leader.synchronousMode():
 		standbys, _ := s.Standbys.Int64() //nolint:errcheck // absent is 1
 		return int(max(1, standbys))
 	}
 	states := map[string]int{}
-	for _, state := range k.waited {
+	for _, state := range k.syncStates {
 		states[state]++
 	}
-	return max(states["sync"], cmp.Or(leader.Settings.named(), states["quorum"]))
+	return max(states["sync"], cmp.Or(leader.Settings.standbysInNames(), states["quorum"]))
 }
 
-// neverSynchronous says whether a replica could not take the place of a synchronous standby. One that streams from
+// neverSynchronous reports whether a replica could not take the place of a synchronous standby. One that streams from
 // another replica cannot.
 func (k *cluster) neverSynchronous(leader *member, pod string) bool {
 	m := k.members[pod]
 	switch {
 	case m == nil || pod == k.leader:
 		return false
-	case k.follows(pod) && k.waited[pod] == "":
+	case k.followsLeader(pod) && k.syncStates[pod] == "":
 		return true
 	case leader.synchronousMode():
-		return never(m.Tags.NoSync, m.Tags.SyncPriority)
+		return isRuledOut(m.Tags.NoSync, m.Tags.SyncPriority)
 	}
-	return k.waited[pod] == "async"
+	return k.syncStates[pod] == "async"
 }
 
-// pods are those whose member fits, sorted, as raw facts have lists.
-func (k *cluster) pods(fits func(*member) bool) []any {
-	return k.named(func(pod string) bool { return fits(k.members[pod]) })
+// podsWhoseMember returns the pods whose member meets the condition, as a sorted list for the raw facts.
+func (k *cluster) podsWhoseMember(fits func(*member) bool) []any {
+	return k.podsWhere(func(pod string) bool { return fits(k.members[pod]) })
 }
 
-func (k *cluster) named(fits func(pod string) bool) []any {
+// podsWhere returns the answering pods that meet the condition, as a sorted list for the raw facts.
+func (k *cluster) podsWhere(fits func(pod string) bool) []any {
 	return ask.List(slices.DeleteFunc(slices.Sorted(maps.Keys(k.members)), func(pod string) bool { return !fits(pod) }))
 }
 
-// raw is what the members said, for a bundle's own rules.
-func (k *cluster) raw(rows map[string]*facts.Member) map[string]any {
+// rawFacts returns the members' states and the cluster's modes, for a bundle's own rules.
+func (k *cluster) rawFacts(rows map[string]*facts.Member) map[string]any {
 	members := map[string]any{}
 	for pod, m := range k.members {
-		said := map[string]any{"state": m.State, "role": m.Role, "timeline": float64(m.Timeline)}
+		entry := map[string]any{"state": m.State, "role": m.Role, "timeline": float64(m.Timeline)}
 		if lag := rows[pod].Lag; lag != nil {
-			said["lag"] = *lag
-			// Patroni does not tell of recovery_min_apply_delay. A delayed replica is one that must never lead.
-			if !m.mayLead() && !k.synchronous(pod) && m.Log.Received != nil && m.Log.Replayed != nil {
-				said["held_back"] = max(0, *m.Log.Received-*m.Log.Replayed)
+			entry["lag"] = *lag
+			// Patroni does not report recovery_min_apply_delay. A delayed replica is one that must never lead.
+			mayBeDelayed := !m.mayLead() && !k.isSynchronous(pod)
+			if mayBeDelayed && m.Log.Received != nil && m.Log.Replayed != nil {
+				entry["held_back"] = max(0, *m.Log.Received-*m.Log.Replayed)
 			}
 		}
-		members[pod] = said
+		members[pod] = entry
 	}
 	raw := map[string]any{"members": members}
 	if len(members) > 0 {
-		raw["primaries"], raw["paused"] = k.pods((*member).writes), len(k.pods(func(m *member) bool { return m.Paused })) > 0
-		raw["failsafe"] = len(k.pods(func(m *member) bool { return m.Failsafe })) > 0
+		raw["primaries"] = k.podsWhoseMember((*member).acceptsWrites)
+		raw["paused"] = len(k.podsWhoseMember(func(m *member) bool { return m.Paused })) > 0
+		raw["failsafe"] = len(k.podsWhoseMember(func(m *member) bool { return m.Failsafe })) > 0
 	}
 	leader := k.members[k.leader]
 	if leader == nil {
 		return raw
 	}
 	synchronous := leader.synchronousMode()
-	raw["synchronous_mode"], raw["synchronous"] = synchronous, k.named(k.synchronous)
-	raw["detached"] = k.named(func(pod string) bool {
-		return pod != k.leader && k.members[pod].runs() && !k.members[pod].writes() && !k.attached(pod) && !k.restores(pod) && !k.withoutPod[pod]
+	raw["synchronous_mode"] = synchronous
+	raw["synchronous"] = k.podsWhere(k.isSynchronous)
+	raw["detached"] = k.podsWhere(func(pod string) bool {
+		isReplicaPod := pod != k.leader && k.members[pod].isRunningReplica() && !k.withoutPod[pod]
+		return isReplicaPod && !k.isOnLeadersTimeline(pod) && !k.restoresFromArchive(pod)
 	})
-	raw["candidates"] = k.named(func(pod string) bool {
-		return k.follows(pod) && k.members[pod].mayLead() && (!synchronous || k.synchronous(pod))
+	raw["candidates"] = k.podsWhere(func(pod string) bool {
+		return k.followsLeader(pod) && k.members[pod].mayLead() && (!synchronous || k.isSynchronous(pod))
 	})
 	return raw
 }

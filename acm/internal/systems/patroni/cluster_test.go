@@ -179,7 +179,7 @@ func TestTheStatusCodeTellsWhoHoldsTheLock(t *testing.T) {
 			w.WriteHeader(c.code)
 			fmt.Fprint(w, c.body)
 		}))
-		m, err := look(t.Context(), web.New(credentials.Folder{}, ""), strings.TrimPrefix(server.URL, "http://"))
+		m, err := queryMember(t.Context(), web.New(credentials.Folder{}, ""), strings.TrimPrefix(server.URL, "http://"))
 		server.Close()
 		if c.err != "" {
 			require.ErrorContains(t, err, c.err)

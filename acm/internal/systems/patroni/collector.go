@@ -23,30 +23,32 @@ const (
 	portAnnotation = "assent.dev/patroni-port"
 )
 
-// Kind makes collectors. The folder <dir>/<namespace>/<application> has ca.crt, tls.crt and tls.key for https. Patroni
-// wants no password for reading.
+// Kind returns the constructor of collectors. The folder <dir>/<namespace>/<application> has ca.crt, tls.crt and tls.key for https. Patroni
+// needs no password for reading.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		port, client := collectorapi.Port(settings, defaultPort), web.New(collectorapi.Credentials(dir, a, settings), a.Namespace)
+		port := collectorapi.Port(settings, defaultPort)
+		client := web.New(collectorapi.Credentials(dir, a, settings), a.Namespace)
 		var tracker election.Tracker
 		return &ask.Each[member]{
 			Question: func(ctx context.Context, p *facts.Pod) (*member, error) {
-				return look(ctx, client, ask.Address(p, portAnnotation, port))
+				return queryMember(ctx, client, ask.Address(p, portAnnotation, port))
 			},
 			Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[member], now time.Time) *facts.Facts {
-				return newCluster(s.Pods(), answers).facts(&tracker, decision.Unix(now))
+				return newCluster(s.Pods(), answers).buildFacts(&tracker, decision.Unix(now))
 			},
 			Free: client.Close,
 		}
 	}
 }
 
-// look asks /leader, which has the status document with 200 from the holder of the lock, and with 503 from all others.
-// The document's role does not tell who holds the lock.
-func look(ctx context.Context, client *web.Client, address string) (*member, error) {
+// queryMember reads a member's status from /leader. The holder of the leader lock serves it with 200, and all others with 503.
+// The role in the status does not show who holds the lock. Only the holder's answer gets Settings.
+func queryMember(ctx context.Context, client *web.Client, address string) (*member, error) {
 	m := &member{}
 	err := client.Get(ctx, client.URL(address, "/leader"), m)
-	switch refusal := web.Refusal(err, http.StatusServiceUnavailable); {
+	refusal := web.Refusal(err, http.StatusServiceUnavailable)
+	switch {
 	case refusal != nil && json.Unmarshal(refusal.Body, m) == nil:
 		m.Settings = nil
 	case err != nil:
@@ -62,9 +64,10 @@ func look(ctx context.Context, client *web.Client, address string) (*member, err
 	return m, nil
 }
 
-// askStore asks the leader for what Patroni's store has. In failsafe mode the leader does not reach it.
+// askStore reads the settings and the members in Patroni's store from the leader, into m. In failsafe mode the leader cannot reach the store.
 func askStore(ctx context.Context, client *web.Client, address string, m *member) error {
-	if m.Settings = new(settings); m.Failsafe {
+	m.Settings = new(settings)
+	if m.Failsafe {
 		return nil
 	}
 	if err := client.Get(ctx, client.URL(address, "/config"), m.Settings); err != nil {
@@ -77,7 +80,8 @@ func askStore(ctx context.Context, client *web.Client, address string, m *member
 	for _, r := range cluster.Members {
 		err = cmp.Or(err, bound.Names(r.Name))
 	}
-	if err = cmp.Or(err, bound.Members(len(cluster.Members))); err != nil {
+	err = cmp.Or(err, bound.Members(len(cluster.Members)))
+	if err != nil {
 		return fmt.Errorf("asking for the cluster's members: %w", err)
 	}
 	m.Registered = cluster.Members

@@ -68,8 +68,8 @@ func (r *registered) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// state is that of PostgreSQL. For a running replica, newer versions list where its log comes from instead.
-func (r registered) state() string {
+// memberState is that of PostgreSQL. For a running replica, newer versions list where its log comes from instead.
+func (r registered) memberState() string {
 	if r.State == streaming || r.State == "in archive recovery" {
 		return running
 	}
@@ -86,9 +86,9 @@ type tags struct {
 	ReplicateFrom    any `json:"replicatefrom,omitempty"`
 }
 
-// never reads a tag and the priority that goes with it (tags.py, _bool_tag). The tag comes first, and is true as Python
+// isRuledOut reads a tag and the priority that goes with it (tags.py, _bool_tag). The tag comes first, and is true as Python
 // sees it: so is the text "false".
-func never(tag, priority any) bool {
+func isRuledOut(tag, priority any) bool {
 	if tag != nil {
 		return tag != false && tag != "" && tag != 0.0
 	}
@@ -110,9 +110,9 @@ type settings struct {
 
 var counted = regexp.MustCompile(`(?i)^(?:first|any)?\s*(\d{1,4})\s*\(`)
 
-// named is how many standbys synchronous_standby_names asks for: FIRST 2 (a, b), ANY 2 (a, b), 2 (a, b), or one of a
+// standbysInNames is how many standbys synchronous_standby_names asks for: FIRST 2 (a, b), ANY 2 (a, b), 2 (a, b), or one of a
 // plain list (PostgreSQL's manual, "Replication"). It is 0 if the parameter is not set here.
-func (s *settings) named() int {
+func (s *settings) standbysInNames() int {
 	names, _ := s.PostgreSQL.Parameters.StandbyNames.(string)
 	if names = strings.TrimSpace(names); names == "" {
 		return 0
@@ -124,8 +124,8 @@ func (s *settings) named() int {
 	return 1
 }
 
-// on reads a switch as Patroni's parse_bool does; quorum is a synchronous mode since Patroni 4.
-func on(value any) bool {
+// isOn reads a switch as Patroni's parse_bool does; quorum is a synchronous mode since Patroni 4.
+func isOn(value any) bool {
 	switch strings.ToLower(fmt.Sprint(value)) {
 	case "on", "true", "yes", "1", "quorum":
 		return true
@@ -133,22 +133,24 @@ func on(value any) bool {
 	return false
 }
 
-func (m *member) runs() bool { return m.State == running }
+func (m *member) isRunning() bool { return m.State == running }
 
-// writes says whether PostgreSQL runs as a primary. Patroni 4 has renamed the role.
-func (m *member) writes() bool { return m.runs() && (m.Role == "master" || m.Role == "primary") }
+// acceptsWrites says whether PostgreSQL runs as a primary. Patroni 4 has renamed the role.
+func (m *member) acceptsWrites() bool {
+	return m.isRunning() && (m.Role == "master" || m.Role == "primary")
+}
 
-// down says whether PostgreSQL neither runs nor is on its way. The other states are such as starting, creating replica
+// isDown says whether PostgreSQL neither runs nor is on its way. The other states are such as starting, creating replica
 // and restarting, or unknown when PostgreSQL does not answer Patroni.
-func (m *member) down() bool {
+func (m *member) isDown() bool {
 	return strings.HasPrefix(m.State, "stop") || m.State == "crashed" || strings.Contains(m.State, "failed")
 }
 
 // mayLead says whether Patroni would ever promote the member (ha.py, failover_limitation).
 func (m *member) mayLead() bool {
-	return !never(m.Tags.NoFailover, m.Tags.FailoverPriority) && !m.WatchdogFailed
+	return !isRuledOut(m.Tags.NoFailover, m.Tags.FailoverPriority) && !m.WatchdogFailed
 }
 
 // synchronousMode says whether Patroni chooses this leader's synchronous standbys. In a standby cluster it does not,
 // whatever the setting says (global_config.py, is_synchronous_mode).
-func (m *member) synchronousMode() bool { return m.writes() && on(m.Settings.Synchronous) }
+func (m *member) synchronousMode() bool { return m.acceptsWrites() && isOn(m.Settings.Synchronous) }

@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	// readTimeout is how long a server may take to tell its status. changeTimeout bounds a round with a change.
+	// readTimeout is how long a server may take to report its status. changeTimeout bounds a round with a change.
 	readTimeout   = 2 * time.Second
 	changeTimeout = time.Minute
 	// stepDownSeconds is for how long the old primary does not stand for election. It has to be longer than the ten
@@ -56,10 +56,11 @@ type parameters struct {
 	Host string `json:"host"`
 }
 
+// member is the agent of one MongoDB server.
 type member struct {
 	Options
 	servers *client.Servers
-	// askedToLeave is when that was last seen. leaving says that it was within UndoAfter.
+	// askedToLeave is when a need to remove this server was last open. leaving is true if that was within UndoAfter.
 	askedToLeave time.Time
 	leaving      atomic.Bool
 }
@@ -68,49 +69,53 @@ type member struct {
 func Run(ctx context.Context, o Options) error {
 	m := &member{Options: o, servers: client.NewServers(o.Secrets, o.Namespace)}
 	defer m.servers.Close()
-	stop, err := agent.ServeReadiness(o.Readiness, m.ready)
+	stop, err := agent.ServeReadiness(o.Readiness, m.checkReady)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	agent.Run(ctx, o.Loop, m.handle, m.tend)
+	agent.Run(ctx, o.Loop, m.handleNeed, m.ensureMembership)
 	return nil
 }
 
-func (m *member) status(ctx context.Context, address string) (*client.Status, error) {
+func (m *member) readStatus(ctx context.Context, address string) (*client.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	return m.servers.Status(ctx, address)
 }
 
-// ready also passes a server that was removed on purpose. Its pod would count as a fault otherwise, and hold up the
-// very scale-in. Drivers do not use a server that is no member.
-func (m *member) ready(ctx context.Context) error {
-	own, err := m.status(ctx, m.Server)
-	if err != nil || m.leaving.Load() || slices.Contains([]string{client.Primary, client.Secondary, client.Arbiter}, own.State) {
+// checkReady returns nil if the server is a primary, a secondary or an arbiter, or was removed on purpose. A removed server's pod would
+// otherwise count as a fault, and block the very scale-in that removed it. Drivers do not use a server that is no member.
+func (m *member) checkReady(ctx context.Context) error {
+	own, err := m.readStatus(ctx, m.Server)
+	if err != nil {
 		return err
+	}
+	if m.leaving.Load() || slices.Contains([]string{client.Primary, client.Secondary, client.Arbiter}, own.State) {
+		return nil
 	}
 	return errors.New("the server is " + own.State)
 }
 
-func (m *member) handle(ctx context.Context, n agent.Need[parameters]) (string, error) {
+func (m *member) handleNeed(ctx context.Context, n agent.Need[parameters]) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	switch {
 	case n.Action == agent.RemoveMember && n.Subject == m.Pod:
 		m.leaving.Store(true)
-		return m.remove(ctx, m.Host)
+		return m.removeMember(ctx, m.Host)
 	case n.Action == agent.RemoveMember && n.Parameters.Host != "":
-		return m.remove(ctx, n.Parameters.Host) // that pod is down, so others are told
+		return m.removeMember(ctx, n.Parameters.Host) // that pod is down, so the other pods get the need
 	case n.Action == agent.TransferLeader && n.Subject == m.Pod:
 		return m.stepDown(ctx)
 	}
 	return "", agent.Waiting("left to another agent")
 }
 
-// stepDown is never forced. MongoDB stops writes, and refuses unless an electable secondary has caught up.
+// stepDown makes the own server give up the primary's role, never by force. MongoDB stops writes, and refuses unless an electable
+// secondary has caught up.
 func (m *member) stepDown(ctx context.Context) (string, error) {
-	own, err := m.status(ctx, m.Server)
+	own, err := m.readStatus(ctx, m.Server)
 	if err != nil {
 		return "", err
 	}
@@ -120,17 +125,20 @@ func (m *member) stepDown(ctx context.Context) (string, error) {
 	return "stepped down", m.servers.Run(ctx, m.Server, bson.D{{Key: "replSetStepDown", Value: stepDownSeconds}}, nil)
 }
 
-// tend makes the own server a member, unless it is to leave.
-func (m *member) tend(ctx context.Context, needs []agent.Need[parameters]) (string, error) {
-	if slices.ContainsFunc(needs, func(n agent.Need[parameters]) bool { return n.Action == agent.RemoveMember && n.Subject == m.Pod }) {
+// ensureMembership makes the own server a member, unless it is to leave. It adds the server to the primary's set, or begins the set.
+func (m *member) ensureMembership(ctx context.Context, needs []agent.Need[parameters]) (string, error) {
+	isOwnRemoval := func(n agent.Need[parameters]) bool { return n.Action == agent.RemoveMember && n.Subject == m.Pod }
+	if slices.ContainsFunc(needs, isOwnRemoval) {
 		m.askedToLeave = m.Clock.Now()
 	}
-	if m.leaving.Store(m.Clock.Since(m.askedToLeave) < m.UndoAfter); m.leaving.Load() {
+	leaving := m.Clock.Since(m.askedToLeave) < m.UndoAfter
+	m.leaving.Store(leaving)
+	if leaving {
 		return "is to leave the replica set", nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	own, err := m.status(ctx, m.Server)
+	own, err := m.readStatus(ctx, m.Server)
 	if err != nil {
 		return "", err
 	}
@@ -138,50 +146,53 @@ func (m *member) tend(ctx context.Context, needs []agent.Need[parameters]) (stri
 	if slices.ContainsFunc(own.Members, func(other client.Member) bool { return other.State == client.Primary }) {
 		return "is a member", nil
 	}
-	seen, err := m.look(ctx)
+	seen, err := m.findPrimary(ctx)
 	switch {
 	case err != nil:
 		return "", err
 	case seen.primary != "":
-		return m.add(ctx, seen)
+		return m.addOwnServer(ctx, seen)
 	case own.State == client.New && !seen.anyMember:
-		return m.begin(ctx)
+		return m.initiateSet(ctx)
 	}
 	return "waits for a primary", nil
 }
 
-// view is what all servers together say.
+// view combines the status of all servers.
 type view struct {
-	// primary is its address, and status its word; empty when there is none.
+	// primary and status are the primary's address and status; empty when there is none.
 	primary string
 	status  *client.Status
-	// anyMember: some server is a member, or it cannot be told.
+	// anyMember is true if some server is a member, or may be one because it could not be asked.
 	anyMember bool
 }
 
-func (m *member) look(ctx context.Context) (view, error) {
+// findPrimary reads the status of all servers, and returns the primary with the highest term.
+func (m *member) findPrimary(ctx context.Context) (view, error) {
 	peers, err := agent.Resolve(ctx, m.Peers, m.Server)
 	if err != nil {
 		return view{}, err
 	}
-	defer m.servers.Keep(func(address string) bool { return address == m.Server || slices.Contains(peers, address) })
+	defer m.servers.KeepOnly(func(address string) bool { return address == m.Server || slices.Contains(peers, address) })
 	var v view
 	for _, address := range append(peers, m.Server) {
-		status, err := m.status(ctx, address)
+		status, err := m.readStatus(ctx, address)
 		if err != nil {
 			v.anyMember = v.anyMember || !errors.Is(err, syscall.ECONNREFUSED)
 			continue
 		}
 		v.anyMember = v.anyMember || status.State != client.New
 		if status.State == client.Primary && (v.status == nil || status.Term > v.status.Term) {
-			v.primary, v.status = address, status
+			v.primary = address
+			v.status = status
 		}
 	}
 	return v, nil
 }
 
-// begin needs the annotation. An empty server that finds nobody may only be the first to return after an outage.
-func (m *member) begin(ctx context.Context) (string, error) {
+// initiateSet begins the replica set with the own server, if the pod has the annotation. Without that, an empty server that finds no member
+// may only be the first to return after an outage.
+func (m *member) initiateSet(ctx context.Context) (string, error) {
 	annotations, err := agent.Annotations(m.PodInfo)
 	if err != nil || annotations["mongodb-begins"] != "true" {
 		return "waits for the replica set", err
@@ -190,8 +201,8 @@ func (m *member) begin(ctx context.Context) (string, error) {
 	return "began the replica set", m.servers.Run(ctx, m.Server, bson.D{{Key: "replSetInitiate", Value: config}}, nil)
 }
 
-// add lists the own server. Since MongoDB 5.0 its vote counts only once the initial sync is done.
-func (m *member) add(ctx context.Context, v view) (string, error) {
+// addOwnServer adds the own server to the primary's configuration. Since MongoDB 5.0 its vote counts only once the initial sync is done.
+func (m *member) addOwnServer(ctx context.Context, v view) (string, error) {
 	config, err := m.servers.Config(ctx, v.primary)
 	if err != nil || config.Lists(m.Host) {
 		return "is listed, and waits to hear of the primary", err
@@ -201,21 +212,24 @@ func (m *member) add(ctx context.Context, v view) (string, error) {
 		own.ID = max(own.ID, other.ID+1)
 	}
 	if voters, _ := config.Voters(v.status); voters < maxVoters {
-		own.Votes, own.Priority = 1, 1
+		own.Votes = 1
+		own.Priority = 1
 	}
 	config.Members = append(config.Members, own)
-	return "was added to the replica set", m.reconfigure(ctx, v.primary, config)
+	return "was added to the replica set", m.writeConfig(ctx, v.primary, config)
 }
 
-func (m *member) remove(ctx context.Context, host string) (string, error) {
-	v, err := m.look(ctx)
+func (m *member) removeMember(ctx context.Context, host string) (string, error) {
+	v, err := m.findPrimary(ctx)
 	if err != nil {
 		return "", err
 	}
-	return m.removeAt(ctx, v, host)
+	return m.removeViaPrimary(ctx, v, host)
 }
 
-func (m *member) removeAt(ctx context.Context, v view, host string) (string, error) {
+// removeViaPrimary removes the host from the primary's configuration. It waits if the host is the primary, or if no majority of the
+// remaining voters is up.
+func (m *member) removeViaPrimary(ctx context.Context, v view, host string) (string, error) {
 	switch {
 	case v.primary == "":
 		return "", agent.Waiting("there is no primary")
@@ -230,14 +244,15 @@ func (m *member) removeAt(ctx context.Context, v view, host string) (string, err
 		return "", agent.Waiting("it is no member")
 	}
 	config.Members = slices.DeleteFunc(config.Members, func(other client.Configured) bool { return other.Host == host })
-	if voters, up := config.Voters(v.status); up <= voters/2 {
+	voters, up := config.Voters(v.status)
+	if up <= voters/2 {
 		return "", agent.Waiting(fmt.Sprintf("only %d of the %d remaining voters are up", up, voters))
 	}
-	return "removed " + host, m.reconfigure(ctx, v.primary, config)
+	return "removed " + host, m.writeConfig(ctx, v.primary, config)
 }
 
-// reconfigure fails if another agent was faster, since the version must be new.
-func (m *member) reconfigure(ctx context.Context, primary string, config *client.Config) error {
+// writeConfig sends the configuration to the primary with the next version. It fails if another agent has changed it meanwhile.
+func (m *member) writeConfig(ctx context.Context, primary string, config *client.Config) error {
 	config.Version++
 	delete(config.Others, "term") // the primary sets it
 	return m.servers.Run(ctx, primary, bson.D{{Key: "replSetReconfig", Value: config}}, nil)

@@ -7,7 +7,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/mongodb/client"
 )
 
-// Act does from the ACM what the needs ask for. The user needs the role clusterManager.
+// Act lets a primary step down or removes a member, from the ACM. The user needs the role clusterManager.
 func Act(ctx context.Context, r agent.Remote, o Options) error {
 	m := &member{Options: o, servers: client.NewServers(o.Secrets, o.Namespace)}
 	defer m.servers.Close()
@@ -15,13 +15,20 @@ func Act(ctx context.Context, r agent.Remote, o Options) error {
 		return r.RunAction(ctx, o.Sidecar, agent.Actions{agent.TransferLeader: m.stepDown})
 	}
 	// The pod may be down, and the application may have several replica sets. So the primary is the one that lists the member.
-	host, v := r.Parameter("host"), view{}
+	host := r.Parameter("host")
+	var v view
 	for _, address := range o.Peers {
-		status, err := m.status(ctx, address)
-		if err == nil && status.State == client.Primary && status.Sees(host).Host != "" && (v.status == nil || status.Term > v.status.Term) {
-			v.primary, v.status = address, status
+		status, err := m.readStatus(ctx, address)
+		if err != nil || status.State != client.Primary {
+			continue
+		}
+		listsHost := status.MemberAt(host).Host != ""
+		isNewest := v.status == nil || status.Term > v.status.Term
+		if listsHost && isNewest {
+			v.primary = address
+			v.status = status
 		}
 	}
-	_, err := m.removeAt(ctx, v, host)
+	_, err := m.removeViaPrimary(ctx, v, host)
 	return err
 }

@@ -27,7 +27,8 @@ const (
 	maxIterations = 1_000_000
 
 	// A byte is in memory here, in the driver, and decoded. An element may become a struct.
-	costOfByte, costOfElement = 3, 192
+	costOfByte    = 3
+	costOfElement = 192
 )
 
 var (
@@ -35,24 +36,24 @@ var (
 	errMalformed = errors.New("answers with something else than one plain BSON document")
 )
 
-// dialer makes connections that withhold from the driver what it would not survive. The driver believes the server on how large a
-// reply may be, unpacks replies though no compression was agreed, and decodes any depth. So the dialer also does the TLS.
+// dialer creates connections that reject replies which the driver would not survive. The driver trusts the server on how large a
+// reply may be, unpacks replies though no compression was agreed, and decodes any depth. To see the replies, the dialer also does the TLS.
 type dialer struct {
 	secrets   credentials.Folder
 	namespace string
 	// allowance is that of the latest collection: connections outlive it.
 	allowance atomic.Pointer[memory.Allowance]
-	// refuse is told why a reply was withheld. The driver hides that error while it waits for a better reply.
+	// refuse is called with the reason for rejecting a reply. The driver hides that error while it waits for a better reply.
 	refuse func(error)
 }
 
-// DialContext connects.
+// DialContext returns a connection whose replies are checked before the driver reads them.
 func (d *dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := d.secrets.Dial(ctx, network, address, d.namespace)
 	if err != nil {
 		return nil, err
 	}
-	frames := &bound.Frames{Length: d.length, Check: d.check}
+	frames := &bound.Frames{Length: d.messageLength, Check: d.checkMessage}
 	return bound.Conn(conn, func(data []byte) error {
 		err := frames.Scan(data)
 		if err != nil {
@@ -62,8 +63,9 @@ func (d *dialer) DialContext(ctx context.Context, network, address string) (net.
 	}), nil
 }
 
-// length reads the first field of a message, which counts itself (MongoDB's manual, "MongoDB Wire Protocol").
-func (d *dialer) length(h bound.Header) (int, error) {
+// messageLength returns how many bytes follow a message's first field, and charges the memory allowance for them. That field is a length
+// that includes itself (MongoDB's manual, "MongoDB Wire Protocol").
+func (d *dialer) messageLength(h bound.Header) (int, error) {
 	size := binary.LittleEndian.Uint32(h[:])
 	if size > maxReply {
 		return 0, bound.Size(maxReply)
@@ -74,8 +76,10 @@ func (d *dialer) length(h bound.Header) (int, error) {
 // iterations is the last attribute of SCRAM's server-first-message (RFC 5802, section 7).
 var iterations = regexp.MustCompile(`,i=\+?(\d+)`)
 
-func (d *dialer) check(_ bound.Header, message []byte) error {
-	elements, err := count(documentOf(message), 1)
+// checkMessage rejects a message that is malformed, nested too deeply, or demands too many SCRAM iterations. It charges the memory
+// allowance for decoding the others.
+func (d *dialer) checkMessage(_ bound.Header, message []byte) error {
+	elements, err := countElements(documentOf(message), 1)
 	if err != nil {
 		return err
 	}
@@ -87,13 +91,21 @@ func (d *dialer) check(_ bound.Header, message []byte) error {
 	return d.allowance.Load().Spend(elements * costOfElement)
 }
 
-// documentOf is what follows the fixed fields of an OP_REPLY, or of an OP_MSG with a section of kind 0. It is nil for any other message.
+// documentOf returns what follows the fixed fields of an OP_REPLY, or of an OP_MSG with a section of kind 0. It returns nil for any
+// other message.
 func documentOf(message []byte) []byte {
-	const opcode, kind, inMsg, inReply = 8, 16, 17, 32
+	// Offsets in a message, counted after its length.
+	const (
+		opcode  = 8
+		kind    = 16
+		inMsg   = 17
+		inReply = 32
+	)
 	if len(message) < inMsg {
 		return nil
 	}
-	switch code := wiremessage.OpCode(binary.LittleEndian.Uint32(message[opcode:])); {
+	code := wiremessage.OpCode(binary.LittleEndian.Uint32(message[opcode:]))
+	switch {
 	case code == wiremessage.OpMsg && message[kind] == 0:
 		return message[inMsg:]
 	case code == wiremessage.OpReply && len(message) >= inReply:
@@ -102,51 +114,57 @@ func documentOf(message []byte) []byte {
 	return nil
 }
 
-// assumed are the types of fields, in a reply or one level below, that the driver reads without looking. Another type makes it
+// assumedTypes has the fields, in a reply or one level below, whose type the driver does not check. Another type makes it
 // panic, in a goroutine of its own while it connects.
-var assumed = map[string]bsoncore.Type{
+var assumedTypes = map[string]bsoncore.Type{
 	"$clusterTime": bsoncore.TypeEmbeddedDocument, "recoveryToken": bsoncore.TypeEmbeddedDocument,
 	"clusterTime": bsoncore.TypeTimestamp, "operationTime": bsoncore.TypeTimestamp, "atClusterTime": bsoncore.TypeTimestamp,
 }
 
-// count is how many elements a document has at all depths. They must fill it exactly, so that the driver can find no others.
-func count(document []byte, depth int) (int, error) {
+// countElements validates a document, and returns how many elements it has at all depths. They must fill it exactly, so that the driver
+// can find no others.
+func countElements(document []byte, depth int) (int, error) {
 	const empty = 5
 	if depth > maxDepth {
 		return 0, errTooDeep
 	}
-	if size, _, _ := bsoncore.ReadLength(document); size < empty || int(size) != len(document) || document[size-1] != 0 {
+	size, _, _ := bsoncore.ReadLength(document)
+	if size < empty || int(size) != len(document) || document[size-1] != 0 {
 		return 0, errMalformed
 	}
 	n := 0
-	for rest := document[4 : len(document)-1]; len(rest) > 0; n++ {
-		element, after, ok := bsoncore.ReadElement(rest)
-		if !ok || len(after) >= len(rest) {
+	for remaining := document[4 : len(document)-1]; len(remaining) > 0; n++ {
+		element, after, ok := bsoncore.ReadElement(remaining)
+		if !ok || len(after) >= len(remaining) {
 			return 0, errMalformed
 		}
 		value, err := element.ValueErr()
-		if err != nil || !plain(value) {
+		if err != nil || !isSafeValue(value) {
 			return 0, errMalformed
 		}
-		if want, read := assumed[element.Key()]; read && depth <= 2 && value.Type != want {
+		want, isAssumed := assumedTypes[element.Key()]
+		if isAssumed && depth <= 2 && value.Type != want {
 			return 0, fmt.Errorf("answers with a %s that is of type %s", element.Key(), value.Type)
 		}
 		if value.Type == bsoncore.TypeEmbeddedDocument || value.Type == bsoncore.TypeArray {
-			below, err := count(value.Data, depth+1)
+			below, err := countElements(value.Data, depth+1)
 			if err != nil {
 				return 0, err
 			}
 			n += below
 		}
-		rest = after
+		remaining = after
 	}
 	return n, nil
 }
 
-// plain is false for a length that is too short, and for the two deprecated types with a second length, which could hide documents
-// (bsonspec.org: code_w_s, and binary subtype 2).
-func plain(v bsoncore.Value) bool {
-	const length, oldBinary = 4, 2
+// isSafeValue returns false for a length that is too short, and for the two deprecated types with a second length, which could hide
+// documents (bsonspec.org: code_w_s, and binary subtype 2).
+func isSafeValue(v bsoncore.Value) bool {
+	const (
+		length    = 4 // bytes before the subtype
+		oldBinary = 2
+	)
 	switch v.Type {
 	case bsoncore.TypeCodeWithScope:
 		return false

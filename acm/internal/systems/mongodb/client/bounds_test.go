@@ -33,12 +33,12 @@ func nested(depth int) bson.M {
 func TestBounds(t *testing.T) {
 	d := &dialer{}
 	check := func(document bson.M) error {
-		return d.check(bound.Header{}, append([]byte("\x00\x00\x00\x00\x00\x00\x00\x00\xdd\x07\x00\x00\x00\x00\x00\x00\x00"), encoded(t, document)...))
+		return d.checkMessage(bound.Header{}, append([]byte("\x00\x00\x00\x00\x00\x00\x00\x00\xdd\x07\x00\x00\x00\x00\x00\x00\x00"), encoded(t, document)...))
 	}
 	t.Run("size", func(t *testing.T) {
-		_, err := d.length(bound.Header(binary.LittleEndian.AppendUint32(nil, maxReply)))
+		_, err := d.messageLength(bound.Header(binary.LittleEndian.AppendUint32(nil, maxReply)))
 		require.NoError(t, err)
-		_, err = d.length(bound.Header(binary.LittleEndian.AppendUint32(nil, maxReply+1)))
+		_, err = d.messageLength(bound.Header(binary.LittleEndian.AppendUint32(nil, maxReply+1)))
 		require.ErrorContains(t, err, "more than 1 MiB")
 	})
 	t.Run("nesting", func(t *testing.T) {
@@ -87,10 +87,10 @@ func FuzzDocument(f *testing.F) {
 		return n
 	}
 	f.Fuzz(func(t *testing.T, document []byte) {
-		counted, err := count(documentOf(document), 1)
+		counted, err := countElements(documentOf(document), 1)
 		require.False(t, err != nil && counted > 0)
 		var decoded bson.D
-		if counted, err = count(document, 1); err == nil && bson.Unmarshal(document, &decoded) == nil {
+		if counted, err = countElements(document, 1); err == nil && bson.Unmarshal(document, &decoded) == nil {
 			require.Equal(t, counted, elements(decoded))
 		}
 	})

@@ -28,18 +28,18 @@ type Servers struct {
 type client struct {
 	*mongo.Client
 	dialer *dialer
-	// refused ends, with the cause, once a reply of the server was withheld.
-	refused context.Context //nolint:containedctx // the client's own life
+	// refused is canceled, with the cause, once the dialer has rejected a reply of the server.
+	refused context.Context //nolint:containedctx // it lasts as long as the client
 }
 
-// NewServers uses the folder's username and password, of a user in the database admin, and its ca.crt, tls.crt and tls.key.
+// NewServers returns Servers that use the folder's username and password, of a user in the database admin, and its ca.crt, tls.crt and tls.key.
 func NewServers(secrets credentials.Folder, namespace string) *Servers {
 	return &Servers{secrets: secrets, namespace: namespace, clients: map[string]*client{}}
 }
 
 // Run sends a command to the database admin of this very server. The reply goes into the value, unless that is nil.
 func (s *Servers) Run(ctx context.Context, address string, command bson.D, into any) error {
-	client, err := s.client(ctx, address)
+	client, err := s.clientFor(ctx, address)
 	if err != nil {
 		return err
 	}
@@ -48,32 +48,35 @@ func (s *Servers) Run(ctx context.Context, address string, command bson.D, into 
 	defer cancel()
 	defer context.AfterFunc(client.refused, cancel)()
 	result := client.Database("admin").RunCommand(ctx, command)
-	if err = result.Err(); err == nil && into != nil {
+	err = result.Err()
+	if err == nil && into != nil {
 		err = result.Decode(into)
 	}
 	if err == nil {
 		return nil
 	}
 	if cause := context.Cause(client.refused); cause != nil {
-		s.Keep(func(other string) bool { return other != address })
+		s.KeepOnly(func(other string) bool { return other != address })
 		return fmt.Errorf("%s: %w", command[0].Key, cause)
 	}
-	if refused, ok := errors.AsType[mongo.CommandError](err); !ok || refused.Code == 0 {
-		s.Keep(func(other string) bool { return other != address })
+	// Only an error code from the server shows that the connection still works.
+	commandErr, isCommandErr := errors.AsType[mongo.CommandError](err)
+	if !isCommandErr || commandErr.Code == 0 {
+		s.KeepOnly(func(other string) bool { return other != address })
 	}
 	return fmt.Errorf("%s: %w", command[0].Key, errors.Join(ctx.Err(), err))
 }
 
-// client connects unless there is a connection. It tries the port first: at a closed port the driver waits until the
-// deadline, as for a server that hangs.
-func (s *Servers) client(ctx context.Context, address string) (*client, error) {
+// clientFor returns the client for the address, and connects on first use. It tries the port first: at a closed port the driver waits
+// until the deadline, as for a server that hangs.
+func (s *Servers) clientFor(ctx context.Context, address string) (*client, error) {
 	s.mu.Lock()
 	c := s.clients[address]
 	s.mu.Unlock()
 	if c != nil {
 		return c, nil
 	}
-	o, err := s.options(address)
+	o, err := s.clientOptions(address)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +89,8 @@ func (s *Servers) client(ctx context.Context, address string) (*client, error) {
 		c = &client{dialer: &dialer{secrets: s.secrets, namespace: s.namespace}}
 		c.refused, c.dialer.refuse = context.WithCancelCause(context.Background())
 		c.dialer.allowance.Store(memory.AllowanceOf(ctx))
-		if c.Client, err = mongo.Connect(o.SetDialer(c.dialer)); err != nil {
+		c.Client, err = mongo.Connect(o.SetDialer(c.dialer))
+		if err != nil {
 			return nil, fmt.Errorf("connecting: %w", err)
 		}
 		s.clients[address] = c
@@ -94,25 +98,26 @@ func (s *Servers) client(ctx context.Context, address string) (*client, error) {
 	return s.clients[address], nil
 }
 
-func (s *Servers) options(address string) (*options.ClientOptions, error) {
+// clientOptions returns the driver's options for a direct connection to the address.
+func (s *Servers) clientOptions(address string) (*options.ClientOptions, error) {
 	o := options.Client().SetHosts([]string{address}).SetDirect(true).SetAppName("assent").SetServerMonitoringMode(options.ServerMonitoringModePoll)
-	user, password, err1 := s.secrets.To(address).Login("")
-	_, err2 := s.secrets.To(address).TLS().Config() // the driver would hide the dialer's error behind a time-out
+	user, password, loginErr := s.secrets.To(address).Login("")
+	_, tlsErr := s.secrets.To(address).TLS().Config() // the driver would hide the dialer's error behind a time-out
 	if user != "" {
 		o.SetAuth(options.Credential{AuthSource: "admin", Username: user, Password: password})
 	}
-	return o, errors.Join(err1, err2)
+	return o, errors.Join(loginErr, tlsErr)
 }
 
-// Keep ends the connections to all addresses that do not fit.
-func (s *Servers) Keep(fits func(address string) bool) {
+// KeepOnly closes the connections to all addresses for which keep returns false.
+func (s *Servers) KeepOnly(keep func(address string) bool) {
 	// With a context that has ended, the driver does not try to say goodbye to a server that may hang.
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	var ending []*client
 	s.mu.Lock()
 	for address, client := range s.clients {
-		if !fits(address) {
+		if !keep(address) {
 			ending = append(ending, client)
 			delete(s.clients, address)
 		}
@@ -124,4 +129,4 @@ func (s *Servers) Keep(fits func(address string) bool) {
 }
 
 // Close ends all connections.
-func (s *Servers) Close() { s.Keep(func(string) bool { return false }) }
+func (s *Servers) Close() { s.KeepOnly(func(string) bool { return false }) }

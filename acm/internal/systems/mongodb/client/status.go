@@ -50,15 +50,15 @@ type Member struct {
 	Applied time.Time `bson:"optimeDate" json:"applied,omitzero"`
 }
 
-// Sees is the row of a host; it is empty when the host is not listed.
-func (s *Status) Sees(host string) Member {
+// MemberAt returns the member with the host, or the zero Member if the host is not listed.
+func (s *Status) MemberAt(host string) Member {
 	if i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Host == host }); i >= 0 {
 		return s.Members[i]
 	}
 	return Member{}
 }
 
-// Own is the server's own row; it is empty when the server is no member.
+// Own returns the server's own row, or the zero Member if the server is no member.
 func (s *Status) Own() Member {
 	if i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Self }); i >= 0 {
 		return s.Members[i]
@@ -66,19 +66,21 @@ func (s *Status) Own() Member {
 	return Member{}
 }
 
-// Status asks one server.
+// Status runs replSetGetStatus on one server. A server that is no member has the State New or Removed, and no members.
 func (s *Servers) Status(ctx context.Context, address string) (*Status, error) {
 	status := &Status{}
 	err := s.Run(ctx, address, bson.D{{Key: "replSetGetStatus", Value: 1}}, status)
-	switch refused, _ := errors.AsType[mongo.CommandError](err); {
-	case refused.Code == notYetInitialized:
+	commandErr, _ := errors.AsType[mongo.CommandError](err)
+	switch {
+	case commandErr.Code == notYetInitialized:
 		return &Status{State: New}, nil
-	case refused.Code == invalidReplicaSetConfig:
+	case commandErr.Code == invalidReplicaSetConfig:
 		return &Status{State: Removed}, nil
 	case err != nil:
 		return nil, err
 	}
-	if status.State = status.Own().State; status.State == "" {
+	status.State = status.Own().State
+	if status.State == "" {
 		return nil, errors.New("replSetGetStatus does not list the server itself")
 	}
 	return status, bound.Members(len(status.Members))
@@ -86,7 +88,7 @@ func (s *Servers) Status(ctx context.Context, address string) (*Status, error) {
 
 // Config is a replica set's configuration. It keeps the fields that we do not know, since it is written back whole.
 type Config struct {
-	// Set tells replica sets apart, also those of one name: it is the name and the end of settings.replicaSetId.
+	// Set identifies the replica set, also among sets of one name: it is the name and the end of settings.replicaSetId.
 	Set     string       `bson:"-" json:"set,omitempty"`
 	Version int64        `bson:"version" json:"version"`
 	Members []Configured `bson:"members" json:"members"`
@@ -105,7 +107,7 @@ type Configured struct {
 	Others bson.M `bson:",inline" json:"-"`
 }
 
-// Lists says whether a host is a member.
+// Lists reports whether a host is a member.
 func (c *Config) Lists(host string) bool {
 	return slices.ContainsFunc(c.Members, func(m Configured) bool { return m.Host == host })
 }
@@ -114,14 +116,14 @@ func (c *Config) Lists(host string) bool {
 func (c *Config) Voters(s *Status) (all, up int) {
 	for _, m := range c.Members {
 		all += m.Votes
-		if s.Sees(m.Host).Health == 1 {
+		if s.MemberAt(m.Host).Health == 1 {
 			up += m.Votes
 		}
 	}
 	return all, up
 }
 
-// Config asks one member.
+// Config runs replSetGetConfig on one member.
 func (s *Servers) Config(ctx context.Context, address string) (*Config, error) {
 	var reply struct {
 		Config bson.Raw `bson:"config"`

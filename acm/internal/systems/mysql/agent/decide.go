@@ -13,7 +13,7 @@ import (
 type peer struct {
 	// state is nil when it does not answer.
 	state *client.State
-	// off: it refuses connections, so it is in no group.
+	// off is true if it refuses connections, so it is in no group.
 	off bool
 }
 
@@ -27,20 +27,22 @@ const (
 	wait       verb = "wait"
 )
 
-// decide says what a server outside the group does, and why: see the package comment. Peers are by address.
-func decide(own *client.State, bootstrap string, peers map[string]peer) (verb, string) {
+// decideStart returns what a server outside the group does next, and why: see the package comment. peers are by address.
+func decideStart(own *client.State, bootstrap string, peers map[string]peer) (verb, string) {
 	var minority, ahead, unsure, silent []string
 	for _, address := range slices.Sorted(maps.Keys(peers)) {
-		switch p := peers[address]; {
+		p := peers[address]
+		switch {
 		case p.off:
 			silent = append(silent, address)
 		case p.state == nil:
-			unsure, silent = append(unsure, address), append(silent, address)
+			unsure = append(unsure, address)
+			silent = append(silent, address)
 		case p.state.HasMajority():
 			return join, "a member of the group is at " + address
 		case p.state.Own().Votes():
 			minority = append(minority, address)
-		case p.state.Before(own):
+		case p.state.GoesBefore(own):
 			ahead = append(ahead, address+" at "+p.state.Position().Name())
 		}
 	}

@@ -41,7 +41,7 @@ func TestOnlyTheApprovedAndMostAdvancedServerBeginsAGroup(t *testing.T) {
 		"the first of all begins":                {empty, client.NoData, peer{off: true}, begin},
 		"an empty server does not hide data":     {empty, client.NoData, peer{state: server(3, "a:1")}, wait},
 	} {
-		got, why := decide(c.own, c.bootstrap, map[string]peer{"peer:3306": c.peer})
+		got, why := decideStart(c.own, c.bootstrap, map[string]peer{"peer:3306": c.peer})
 		require.Equal(t, c.want, got, "%s: %s", name, why)
 	}
 }

@@ -8,7 +8,7 @@
 //	the annotation names it, and no peer can be in a group it begins the group
 //
 // The agent sees only the pods that run. The policy knows all pods, and sets the annotation assent.dev/mysql-bootstrap
-// only when each has told its position.
+// only when each has reported its position.
 //
 // The agent also moves the primary before that is stopped, and answers the readiness probe.
 //

@@ -24,35 +24,41 @@ const (
 	costOfByte = 32
 )
 
-// connector makes connections that withhold from the driver what it would not survive.
+// connector creates connections that reject replies which the driver would not survive.
 type connector struct {
 	config *mysql.Config
-	// found: the login is from the pod's spec.
-	found bool
-	// refused is why a reply was withheld, or why TLS failed. The driver says only "invalid connection".
+	// loginFromPodSpec is true if the login was found in the pod's spec.
+	loginFromPodSpec bool
+	// refused is why a reply was rejected, or why TLS failed. The driver reports only "invalid connection".
 	refused atomic.Pointer[error]
 }
 
-// Driver is the library's.
+// Driver returns the library's driver.
 func (*connector) Driver() driver.Driver { return mysql.MySQLDriver{} }
 
-// Connect logs in. The user in a pod's spec is root, whom many servers admit only locally. They may have the default user for us.
+// Connect logs in. If the server refuses a login from the pod's spec, Connect tries defaultUser without a password. The user in a pod's
+// spec is root, whom many servers admit only locally.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := c.connect(ctx, c.config.Clone())
-	if _, refused := errors.AsType[*mysql.MySQLError](err); refused && c.found {
-		plain := c.config.Clone()
-		plain.User, plain.Passwd = defaultUser, ""
-		if conn, again := c.connect(ctx, plain); again == nil {
+	conn, err := c.connectWith(ctx, c.config.Clone())
+	_, refused := errors.AsType[*mysql.MySQLError](err)
+	if refused && c.loginFromPodSpec {
+		fallback := c.config.Clone()
+		fallback.User = defaultUser
+		fallback.Passwd = ""
+		if conn, err := c.connectWith(ctx, fallback); err == nil {
 			return conn, nil
 		}
 	}
 	return conn, err
 }
 
-func (c *connector) connect(ctx context.Context, config *mysql.Config) (driver.Conn, error) {
-	scan, secure := (&packets{allowance: memory.AllowanceOf(ctx)}).frames().Scan, config.TLS
+// connectWith opens a connection whose replies are checked before the driver reads them. With TLS, that needs a relay.
+func (c *connector) connectWith(ctx context.Context, config *mysql.Config) (driver.Conn, error) {
+	checker := &packetChecker{allowance: memory.AllowanceOf(ctx)}
+	scan := checker.newFrames().Scan
+	secure := config.TLS
 	checked := func(conn net.Conn) net.Conn {
-		return bound.Conn(conn, func(data []byte) error { return c.note(scan(data)) })
+		return bound.Conn(conn, func(data []byte) error { return c.recordError(scan(data)) })
 	}
 	if secure != nil {
 		config.TLS = &tls.Config{InsecureSkipVerify: true} // the driver talks only to the relay, which verifies the server
@@ -65,7 +71,7 @@ func (c *connector) connect(ctx context.Context, config *mysql.Config) (driver.C
 		if secure == nil {
 			return checked(server), nil
 		}
-		return relay{server: server, secure: secure, checked: checked, note: c.note}.start(), nil
+		return relay{server: server, secure: secure, checked: checked, recordError: c.recordError}.startRelaying(), nil
 	}
 	own, err := mysql.NewConnector(config)
 	if err != nil {
@@ -74,39 +80,53 @@ func (c *connector) connect(ctx context.Context, config *mysql.Config) (driver.C
 	return own.Connect(ctx)
 }
 
-// note keeps an error for Why, and returns it.
-func (c *connector) note(err error) error {
+// recordError keeps a non-nil error for DB.Cause, and returns it.
+func (c *connector) recordError(err error) error {
 	if err != nil {
 		c.refused.Store(new(err))
 	}
 	return err
 }
 
-// packets is where a connection stands. A header has three bytes of length and a sequence number. A command has the number 0, so its
-// reply begins with 1 (MySQL's source documentation, "MySQL Packets" and "COM_QUERY Response").
-type packets struct {
+// packetChecker checks the packets of one connection. A header has three bytes of length and a sequence number. A command has the number 0,
+// so its reply begins with 1 (MySQL's source documentation, "MySQL Packets" and "COM_QUERY Response").
+type packetChecker struct {
 	allowance *memory.Allowance
 	bytes     int
-	// afterOK: a reply began with an OK packet, which another result may follow.
+	// afterOK is true if a reply began with an OK packet, which another result may follow.
 	afterOK bool
 }
 
-func (p *packets) frames() *bound.Frames { return &bound.Frames{Length: p.length, Check: p.check} }
+func (p *packetChecker) newFrames() *bound.Frames {
+	return &bound.Frames{Length: p.packetLength, Check: p.checkPacket}
+}
 
 func sizeOf(h bound.Header) int { return int(h[0]) | int(h[1])<<8 | int(h[2])<<16 }
 
-func (p *packets) length(h bound.Header) (int, error) {
+// packetLength returns the length of a packet's body, and charges the memory allowance for it. It fails once the connection exceeds maxReplies.
+func (p *packetChecker) packetLength(h bound.Header) (int, error) {
 	size := sizeOf(h)
-	if p.bytes += len(h) + size; p.bytes > maxReplies {
+	p.bytes += len(h) + size
+	if p.bytes > maxReplies {
 		return 0, bound.Size(maxReplies)
 	}
 	return size, p.allowance.Spend((len(h) + size) * costOfByte)
 }
 
-// check reads the first packet of a result: OK, an error, a request for a local file, or the number of columns.
-func (p *packets) check(h bound.Header, body []byte) error {
-	const ok, localFile, end, failure, longCount = 0x00, 0xfb, 0xfe, 0xff, 9
-	if first := h[3] == 1 || p.afterOK; !first || len(body) == 0 {
+// checkPacket rejects a result that requests a local file or has too many columns. The first packet of a result shows that: it is OK,
+// an error, a request for a local file, or the number of columns.
+func (p *packetChecker) checkPacket(h bound.Header, body []byte) error {
+	const (
+		// The first byte of a packet.
+		ok        = 0x00
+		localFile = 0xfb
+		end       = 0xfe
+		failure   = 0xff
+		// longCount is the length of a column count that also begins with 0xfe.
+		longCount = 9
+	)
+	beginsResult := h[3] == 1 || p.afterOK
+	if !beginsResult || len(body) == 0 {
 		return nil
 	}
 	p.afterOK = body[0] == ok

@@ -17,7 +17,7 @@ import (
 const manyColumns = "\xfe\x00\x00\x00\x00\x00\x01\x00\x00"
 
 func TestBounds(t *testing.T) {
-	scan := func(stream string) error { return (&packets{}).frames().Scan([]byte(stream)) }
+	scan := func(stream string) error { return (&packetChecker{}).newFrames().Scan([]byte(stream)) }
 	t.Run("size", func(t *testing.T) {
 		half := bt.Packet(2, strings.Repeat("x", maxReplies/2-4))
 		require.NoError(t, scan(half+half))
@@ -65,7 +65,7 @@ func FuzzPackets(f *testing.F) {
 	f.Add([]byte(bt.OK), []byte(manyColumns))
 	f.Add([]byte("\x02"), []byte("\xfc"))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		err := (&packets{}).frames().Scan([]byte(bt.Packet(1, string(first)) + bt.Packet(2, string(second))))
+		err := (&packetChecker{}).newFrames().Scan([]byte(bt.Packet(1, string(first)) + bt.Packet(2, string(second))))
 		if len(first) > 0 && first[0] == 0 {
 			first = second
 		}

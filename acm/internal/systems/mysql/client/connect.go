@@ -1,5 +1,5 @@
-// Package client talks to MySQL and MariaDB servers, for collectors and agents: the connection, and what a member of a
-// replication group says of itself.
+// Package client talks to MySQL and MariaDB servers, for collectors and agents. It opens connections, and reads the state of
+// Group Replication and of plain replication.
 package client
 
 import (
@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/acm/internal/model/credentials"
 )
 
-// defaultUser asks where no Secret names anybody.
+// defaultUser is the user if no Secret names one.
 const defaultUser = "assent"
 
 // DB is a connection to one server, for a few statements.
@@ -22,9 +22,10 @@ type DB struct {
 	connector *connector
 }
 
-// Why is the error of a statement, or the limit that the server's reply has passed.
-func (db *DB) Why(err error) error {
-	if refused := db.connector.refused.Load(); err != nil && refused != nil {
+// Cause returns the real reason for a statement's error: a rejected reply or a TLS failure if there was one, and otherwise err.
+func (db *DB) Cause(err error) error {
+	refused := db.connector.refused.Load()
+	if err != nil && refused != nil {
 		return *refused
 	}
 	return err
@@ -33,19 +34,22 @@ func (db *DB) Why(err error) error {
 // Open prepares a connection to one server, with the login and the certificates of the folder. The caller closes it.
 func Open(address string, secrets credentials.Folder, namespace string) (*DB, error) {
 	config := mysql.NewConfig()
-	config.Net, config.Addr, config.Logger = "tcp", address, &mysql.NopLogger{}
+	config.Net = "tcp"
+	config.Addr = address
+	config.Logger = &mysql.NopLogger{}
 	// Statements such as START GROUP_REPLICATION cannot be prepared. The driver quotes their arguments.
 	config.InterpolateParams = true
 	secrets = secrets.To(address)
-	user, password, err1 := secrets.Login("")
-	secure, err2 := secrets.TLS().Config()
-	if err := errors.Join(err1, err2); err != nil {
+	user, password, loginErr := secrets.Login("")
+	secure, tlsErr := secrets.TLS().Config()
+	if err := errors.Join(loginErr, tlsErr); err != nil {
 		return nil, err
 	}
-	config.User, config.Passwd = cmp.Or(user, defaultUser), password
+	config.User = cmp.Or(user, defaultUser)
+	config.Passwd = password
 	if host, _, err := net.SplitHostPort(address); err == nil && secure != nil {
 		config.TLS = credentials.For(secure, host, namespace)
 	}
-	c := &connector{config: config, found: secrets.Given != nil && secrets.Given.Found}
+	c := &connector{config: config, loginFromPodSpec: secrets.Given != nil && secrets.Given.Found}
 	return &DB{sql.OpenDB(c), c}, nil
 }

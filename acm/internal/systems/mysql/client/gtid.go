@@ -32,33 +32,37 @@ func ParsePosition(text string) (Position, error) {
 			return nil, fmt.Errorf("want a GTID set such as UUID:1-5, have %q", part)
 		}
 		for _, field := range fields[1:] {
-			if field != "" && (field[0] < '0' || field[0] > '9') {
-				if source = fields[0] + ":" + field; len(source) > bound.MaxName {
+			isTag := field != "" && (field[0] < '0' || field[0] > '9')
+			if isTag {
+				source = fields[0] + ":" + field
+				if len(source) > bound.MaxName {
 					return nil, bound.Names(source)
 				}
 				continue
 			}
 			from, to, _ := strings.Cut(field, "-")
-			first, err1 := strconv.ParseUint(from, 10, 63)
-			last, err2 := strconv.ParseUint(cmp.Or(to, from), 10, 63)
-			if err1 != nil || err2 != nil || last < first {
+			first, firstErr := strconv.ParseUint(from, 10, 63)
+			last, lastErr := strconv.ParseUint(cmp.Or(to, from), 10, 63)
+			if firstErr != nil || lastErr != nil || last < first {
 				return nil, fmt.Errorf("want a range of transactions such as 1-5, have %q", field)
 			}
 			p[source] = append(p[source], span{first, last})
 		}
 	}
 	for source, spans := range p {
-		p[source] = merged(spans)
+		p[source] = mergeSpans(spans)
 	}
 	return p, nil
 }
 
-func merged(spans []span) []span {
+// mergeSpans sorts the spans in place, and joins those that overlap or touch. There must be at least one.
+func mergeSpans(spans []span) []span {
 	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.first, b.first) })
 	all := spans[:1]
 	for _, s := range spans[1:] {
-		if last := &all[len(all)-1]; s.first <= last.last+1 {
-			last.last = max(last.last, s.last)
+		previous := &all[len(all)-1]
+		if s.first <= previous.last+1 {
+			previous.last = max(previous.last, s.last)
 		} else {
 			all = append(all, s)
 		}
@@ -66,7 +70,7 @@ func merged(spans []span) []span {
 	return all
 }
 
-// Contains says whether p has every transaction of the other position. A higher count proves nothing: each of two
+// Contains reports whether p has every transaction of the other position. A higher count proves nothing: each of two
 // members may have transactions that the other lacks.
 func (p Position) Contains(other Position) bool {
 	for source, spans := range other {
@@ -84,7 +88,7 @@ func (p Position) Contains(other Position) bool {
 // NoData is the name of the position without any transaction.
 const NoData = "new"
 
-// Name is short enough for an annotation, however long the set is: the number of transactions, and a digest.
+// Name returns the number of transactions and a digest of the set. That fits in an annotation, however long the set is.
 func (p Position) Name() string {
 	if len(p) == 0 {
 		return NoData

@@ -13,40 +13,42 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// relay ends a server's TLS, so that its replies can be checked before the driver reads them. The driver has no hook for that.
+// relay terminates a server's TLS, so that its replies can be checked before the driver reads them. The driver has no hook for that.
 // The driver still speaks TLS, to the relay and through memory: only then does it send a password as sha256_password and
 // caching_sha2_password expect it on an encrypted connection.
 type relay struct {
-	server  net.Conn
-	secure  *tls.Config
-	checked func(net.Conn) net.Conn
-	note    func(error) error
+	server      net.Conn
+	secure      *tls.Config
+	checked     func(net.Conn) net.Conn
+	recordError func(error) error
 }
 
 // relayTLS has a key that everybody may know, since no byte of that connection leaves the process.
 var relayTLS = sync.OnceValues(func() (*tls.Config, error) {
-	key, template := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), &x509.Certificate{SerialNumber: big.NewInt(1)}
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	certificate, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
 	// A pipe has no buffer, so the relay must not write a ticket while the driver writes its login.
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}, SessionTicketsDisabled: true}, err
 })
 
-// start returns the driver's end. Closing it ends the relay.
-func (r relay) start() net.Conn {
+// startRelaying runs the relay in the background, and returns the driver's end of the connection. Closing that ends the relay.
+func (r relay) startRelaying() net.Conn {
 	driver, near := net.Pipe()
 	go func() {
 		defer near.Close()
 		defer r.server.Close()
-		_ = r.run(near) //nolint:errcheck // the driver sees the connection end, and what else matters was noted
+		_ = r.copyTraffic(near) //nolint:errcheck // the driver sees the connection end, and recordError has any other cause
 	}()
 	return driverEnd{driver, r.server}
 }
 
-// run passes on the greeting and the SSLRequest, which are not encrypted (MySQL's source documentation, "TLS"), then all else.
-func (r relay) run(near net.Conn) error {
+// copyTraffic passes on the greeting and the SSLRequest, which are not encrypted (MySQL's source documentation, "TLS"). It then copies
+// between the two TLS connections until one ends.
+func (r relay) copyTraffic(near net.Conn) error {
 	own, err := relayTLS()
 	if err != nil {
-		return r.note(err)
+		return r.recordError(err)
 	}
 	if err := copyPacket(near, r.checked(r.server)); err != nil {
 		return err
@@ -54,11 +56,14 @@ func (r relay) run(near net.Conn) error {
 	if err := copyPacket(r.server, near); err != nil {
 		return err
 	}
-	server, driver := tls.Client(r.server, r.secure), tls.Server(near, own)
-	if err := server.Handshake(); errors.Is(err, net.ErrClosed) {
-		return err // the driver has given up, and knows why
-	} else if err != nil {
-		return r.note(err)
+	server := tls.Client(r.server, r.secure)
+	driver := tls.Server(near, own)
+	err = server.Handshake()
+	if errors.Is(err, net.ErrClosed) {
+		return err // the driver has given up, and has its own error
+	}
+	if err != nil {
+		return r.recordError(err)
 	}
 	go io.Copy(server, driver) //nolint:errcheck // the other direction ends too
 	_, err = io.Copy(driver, r.checked(server))
@@ -80,7 +85,7 @@ type driverEnd struct {
 	server net.Conn
 }
 
-// Close ignores that the relay may have closed the server's connection already.
+// Close closes both connections. It ignores that the relay may have closed the server's already.
 func (d driverEnd) Close() error {
 	d.server.Close()
 	return d.Conn.Close()

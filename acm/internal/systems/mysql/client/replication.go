@@ -20,7 +20,7 @@ import (
 // Row has values by the names of columns or variables. Names are in lower case, and in the words of MySQL 8.4.
 type Row map[string]string
 
-// Replication is what one server says of plain replication.
+// Replication is what one server reports about plain replication.
 type Replication struct {
 	// Variables are settings, and the status of semi-synchronous replication.
 	Variables Row `json:"variables"`
@@ -33,18 +33,19 @@ type Replication struct {
 const (
 	// maxLogs is how many files of the binary log are kept. A replica that reads an older one is far behind.
 	maxLogs = 16
-	// costOfRow is that of its map.
+	// costOfRow is the memory, in bytes, that a Row's map takes.
 	costOfRow = 512
 )
 
-// renamed turns the names of MariaDB and of MySQL before 8.0.26 into today's.
-var renamed = strings.NewReplacer("master", "source", "slave", "replica")
+// modernNames turns the names of MariaDB and of MySQL before 8.0.26 into today's.
+var modernNames = strings.NewReplacer("master", "source", "slave", "replica")
 
 // AskReplication connects to a server and reads its state.
 func AskReplication(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*Replication, error) {
-	return connected(ctx, address, secrets, namespace, readReplication)
+	return withConnection(ctx, address, secrets, namespace, readReplication)
 }
 
+// readReplication reads the server's variables, its source, its replicas and its newest binary logs.
 func readReplication(ctx context.Context, db *sql.DB) (r *Replication, err error) {
 	r = &Replication{Variables: Row{}}
 	for _, query := range []string{
@@ -52,39 +53,43 @@ func readReplication(ctx context.Context, db *sql.DB) (r *Replication, err error
 			OR Variable_name LIKE 'rpl_semi_sync_%_enabled' OR Variable_name LIKE 'rpl_semi_sync_%_timeout' OR Variable_name LIKE 'rpl_semi_sync_%_count'`,
 		`SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_status'`,
 	} {
-		rows, err := table(ctx, db, []string{"variable_name", "value"}, query)
+		rows, err := queryRows(ctx, db, []string{"variable_name", "value"}, query)
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range rows {
-			r.Variables[renamed.Replace(strings.ToLower(row["variable_name"]))] = row["value"]
+			r.Variables[modernNames.Replace(strings.ToLower(row["variable_name"]))] = row["value"]
 		}
 	}
 	if r.Variables["server_id"] == "" {
 		return nil, errors.New("tells no server_id; is it MySQL or MariaDB?")
 	}
 	// MariaDB has no UUID, and shows named connections only with ALL. MySQL has the new words since 8.0.22, and only those since 8.4.
-	status, hosts := []string{"SHOW ALL SLAVES STATUS"}, []string{"SHOW SLAVE HOSTS"}
+	statusQueries := []string{"SHOW ALL SLAVES STATUS"}
+	hostQueries := []string{"SHOW SLAVE HOSTS"}
 	if r.Variables["server_uuid"] != "" {
-		status, hosts = []string{"SHOW REPLICA STATUS", "SHOW SLAVE STATUS"}, []string{"SHOW REPLICAS", "SHOW SLAVE HOSTS"}
+		statusQueries = []string{"SHOW REPLICA STATUS", "SHOW SLAVE STATUS"}
+		hostQueries = []string{"SHOW REPLICAS", "SHOW SLAVE HOSTS"}
 	}
-	r.Sources, err = table(ctx, db, []string{
+	r.Sources, err = queryRows(ctx, db, []string{
 		"source_host", "source_uuid", "source_server_id", "replica_io_running", "replica_sql_running", "last_io_errno", "last_sql_errno", "sql_delay",
 		"source_log_file", "read_source_log_pos", "relay_source_log_file", "exec_source_log_pos",
-	}, status...)
+	}, statusQueries...)
 	if err != nil {
 		return nil, err
 	}
 	if len(r.Sources) > 1 {
 		return nil, fmt.Errorf("replicates from %d sources; only one is supported", len(r.Sources))
 	}
-	if r.Variables["log_bin"] != "ON" { // nobody can follow it
+	if r.Variables["log_bin"] != "ON" { // without a binary log it can have no replicas
 		return r, nil
 	}
-	if r.Replicas, err = table(ctx, db, []string{"server_id", "host", "replica_uuid"}, hosts...); err != nil {
+	r.Replicas, err = queryRows(ctx, db, []string{"server_id", "host", "replica_uuid"}, hostQueries...)
+	if err != nil {
 		return nil, err
 	}
-	if r.Logs, err = table(ctx, db, []string{"log_name", "file_size"}, "SHOW BINARY LOGS"); err != nil {
+	r.Logs, err = queryRows(ctx, db, []string{"log_name", "file_size"}, "SHOW BINARY LOGS")
+	if err != nil {
 		return nil, err
 	}
 	r.Logs = slices.Clone(r.Logs[max(0, len(r.Logs)-maxLogs):])
@@ -92,13 +97,13 @@ func readReplication(ctx context.Context, db *sql.DB) (r *Replication, err error
 	return r, bound.Members(len(r.Replicas))
 }
 
-// addHosts fills in where replicas without report_host connect from. MariaDB does that itself. In MySQL a replica tells its
-// UUID in a variable of its session. Hosts only name rows, so a user may lack the right to see them.
+// addHosts fills in where replicas without report_host connect from. MariaDB does that itself. In MySQL a replica stores its
+// UUID in a variable of its session. Hosts only name rows, so it is no error if the user may not read them.
 func (r *Replication) addHosts(ctx context.Context, db *sql.DB) {
 	if !slices.ContainsFunc(r.Replicas, func(row Row) bool { return row["host"] == "" }) {
 		return
 	}
-	sessions, err := table(ctx, db, []string{"uuid", "host"}, `SELECT v.variable_value AS uuid, t.processlist_host AS host
+	sessions, err := queryRows(ctx, db, []string{"uuid", "host"}, `SELECT v.variable_value AS uuid, t.processlist_host AS host
 		FROM performance_schema.user_variables_by_thread v JOIN performance_schema.threads t USING (thread_id)
 		WHERE v.variable_name IN ('replica_uuid', 'slave_uuid')`)
 	if err != nil {
@@ -113,25 +118,28 @@ func (r *Replication) addHosts(ctx context.Context, db *sql.DB) {
 	}
 }
 
-// table has the wanted columns of the first query whose syntax the server knows.
-func table(ctx context.Context, db *sql.DB, wanted []string, queries ...string) ([]Row, error) {
+// queryRows runs the first of the queries whose syntax the server knows, and returns the wanted columns of its rows.
+func queryRows(ctx context.Context, db *sql.DB, wanted []string, queries ...string) ([]Row, error) {
 	const parseError = 1064
 	rows, err := db.QueryContext(ctx, queries[0])
-	if refused, is := errors.AsType[*mysql.MySQLError](err); is && refused.Number == parseError && len(queries) > 1 {
-		return table(ctx, db, wanted, queries[1:]...)
+	mysqlErr, isMySQLErr := errors.AsType[*mysql.MySQLError](err)
+	if isMySQLErr && mysqlErr.Number == parseError && len(queries) > 1 {
+		return queryRows(ctx, db, wanted, queries[1:]...)
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = rows.Close() }() // rows.Err tells what matters
+	defer func() { _ = rows.Close() }() // rows.Err has the error that matters
 	columns, err := rows.Columns()
 	if err != nil {
 		return nil, err
 	}
-	values, kept := make([]any, len(columns)), map[string]*sql.NullString{}
+	values := make([]any, len(columns))
+	kept := map[string]*sql.NullString{}
 	for i, column := range columns {
 		value := &sql.NullString{}
-		values[i], kept[renamed.Replace(strings.ToLower(column))] = value, value
+		values[i] = value
+		kept[modernNames.Replace(strings.ToLower(column))] = value
 	}
 	maps.DeleteFunc(kept, func(name string, _ *sql.NullString) bool { return !slices.Contains(wanted, name) })
 	if len(kept) == 0 {

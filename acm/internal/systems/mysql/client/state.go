@@ -19,14 +19,14 @@ const (
 	Failed     = "ERROR"
 )
 
-// State is what one server says of itself and of its group.
+// State is what one server reports about itself and its group.
 type State struct {
 	UUID     string `json:"uuid"`
 	ServerID int64  `json:"server_id"`
 	// GroupAddress is where other members reach it.
 	GroupAddress  string `json:"group_address"`
 	SinglePrimary bool   `json:"single_primary"`
-	// Bootstraps says that START GROUP_REPLICATION would begin a new group. Only the agent reads it.
+	// Bootstraps is true if START GROUP_REPLICATION would begin a new group. Only the agent reads it.
 	Bootstraps bool `json:"-"`
 	// Transactions are those executed, and those that the group agreed on and that wait in the relay log. Both count
 	// (MySQL's manual, "Restarting a Group").
@@ -44,21 +44,21 @@ type Member struct {
 	Queue float64 `json:"queue"`
 }
 
-// Votes says whether the member takes part in the group's decisions. A recovering member does.
+// Votes reports whether the member takes part in the group's decisions. A recovering member does.
 func (m Member) Votes() bool { return m.State == Online || m.State == Recovering }
 
-// Sees is the row of a member in this server's view. One that is not listed is Offline.
-func (s *State) Sees(uuid string) Member {
+// MemberByUUID returns a member's row in this server's view. A member that is not listed is Offline.
+func (s *State) MemberByUUID(uuid string) Member {
 	if i := slices.IndexFunc(s.Members, func(m Member) bool { return m.UUID == uuid }); i >= 0 {
 		return s.Members[i]
 	}
 	return Member{UUID: uuid, State: Offline}
 }
 
-// Own is the server's own row.
-func (s *State) Own() Member { return s.Sees(s.UUID) }
+// Own returns the server's own row.
+func (s *State) Own() Member { return s.MemberByUUID(s.UUID) }
 
-// HasMajority says whether the server is in a group and reaches most of it. Without that it still calls itself ONLINE,
+// HasMajority reports whether the server is in a group and reaches most of it. Without a majority it still reports ONLINE,
 // even PRIMARY, and every write hangs.
 func (s *State) HasMajority() bool {
 	voting := 0
@@ -70,37 +70,38 @@ func (s *State) HasMajority() bool {
 	return s.Own().Votes() && voting > len(s.Members)/2
 }
 
-// Position is how far the server's data is.
+// Position returns the set of the server's transactions.
 func (s *State) Position() Position {
-	p, _ := ParsePosition(s.Transactions) //nolint:errcheck // read has checked it
+	p, _ := ParsePosition(s.Transactions) //nolint:errcheck // readState has checked it
 	return p
 }
 
-// Before says whether this server, and not the other one, is to begin the group. Of two with the same transactions
-// that is the one with the lower server_id. Neither is before the other when each has transactions of its own.
-func (s *State) Before(other *State) bool {
+// GoesBefore reports whether this server, and not the other one, is to begin the group. Of two with the same transactions
+// that is the one with the lower server_id. Neither goes before the other when each has transactions of its own.
+func (s *State) GoesBefore(other *State) bool {
 	own, theirs := s.Position(), other.Position()
 	return own.Contains(theirs) && (!theirs.Contains(own) || s.ServerID < other.ServerID)
 }
 
 // Ask connects to a server and reads its state.
 func Ask(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*State, error) {
-	return connected(ctx, address, secrets, namespace, read)
+	return withConnection(ctx, address, secrets, namespace, readState)
 }
 
-// connected calls read on a connection of its own.
-func connected[T any](ctx context.Context, address string, secrets credentials.Folder, namespace string, read func(context.Context, *sql.DB) (*T, error)) (*T, error) {
+// withConnection calls read on a connection of its own.
+func withConnection[T any](ctx context.Context, address string, secrets credentials.Folder, namespace string, read func(context.Context, *sql.DB) (*T, error)) (*T, error) {
 	db, err := Open(address, secrets, namespace)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = db.Close() }() // it was only read
 	s, err := read(ctx, db.DB)
-	return s, db.Why(err)
+	return s, db.Cause(err)
 }
 
-// read asks for the members first. So a server that was outside the group then has no transaction beyond those read.
-func read(ctx context.Context, db *sql.DB) (*State, error) {
+// readState reads the server's state. It reads the members first, so a server that was outside the group then has no transaction beyond
+// those read.
+func readState(ctx context.Context, db *sql.DB) (*State, error) {
 	members, err := readMembers(ctx, db)
 	if err != nil {
 		return nil, fmt.Errorf("asking for the members of the group: %w", err)
@@ -124,7 +125,7 @@ func readMembers(ctx context.Context, db *sql.DB) ([]Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = rows.Close() }() // rows.Err tells what matters
+	defer func() { _ = rows.Close() }() // rows.Err has the error that matters
 	var members []Member
 	for rows.Next() {
 		var m Member
