@@ -72,7 +72,7 @@ func (c *Collector) dropMixedClusters(answers map[string]*answer) {
 	c.mixed.Observe(answered, several)
 }
 
-// leaderOf returns the member that claims to lead at the highest term of all answers, or nil.
+// leaderOf returns the member that reports itself as leader at the highest term of all answers, or nil.
 func leaderOf(answers map[string]*answer) *answer {
 	var leader *answer
 	var term uint64
@@ -81,7 +81,7 @@ func leaderOf(answers map[string]*answer) *answer {
 			continue
 		}
 		term = max(term, a.status.RaftTerm)
-		if a.claimsToLead() && (leader == nil || a.status.RaftTerm > leader.status.RaftTerm) {
+		if a.reportsLeadership() && (leader == nil || a.status.RaftTerm > leader.status.RaftTerm) {
 			leader = a
 		}
 	}
@@ -99,7 +99,7 @@ func (a *answer) memberID() uint64 {
 	return a.status.GetHeader().GetMemberId()
 }
 
-func (a *answer) claimsToLead() bool {
+func (a *answer) reportsLeadership() bool {
 	return a.memberID() != 0 && a.status.GetLeader() == a.memberID()
 }
 

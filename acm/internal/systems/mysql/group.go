@@ -128,7 +128,7 @@ func (g *group) rawFacts(withoutPod map[string]client.Member) map[string]any {
 		raw["split"] = g.isSplit()
 		raw["single_primary"] = singlePrimary
 	}
-	if pod := mostAdvancedPod(outsideGroup); pod != "" {
+	if pod := podToBootstrap(outsideGroup); pod != "" {
 		raw["first"] = pod
 	}
 	return raw
@@ -146,8 +146,8 @@ func (g *group) isSplit() bool {
 	return false
 }
 
-// mostAdvancedPod returns the pod that goes before all others, by State.GoesBefore, or "" if there is none.
-func mostAdvancedPod(states map[string]*client.State) string {
+// podToBootstrap returns the pod that goes before all others, by State.GoesBefore, or "" if there is none.
+func podToBootstrap(states map[string]*client.State) string {
 	for pod, s := range states {
 		before := 0
 		for _, other := range states {

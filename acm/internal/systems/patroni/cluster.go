@@ -75,7 +75,7 @@ func dropIfSeveralClusters(pods *facts.Table[facts.Pod], answers map[string]ask.
 // within one namespace of one store (dcs/__init__.py, _base_path), so a standby cluster may have that of its source.
 func hasTwoLeaderLocks(pods *facts.Table[facts.Pod], members map[string]*member) bool {
 	lacks := func(holder *member, pod string) bool {
-		return len(holder.Registered) > 0 && !slices.ContainsFunc(holder.Registered, func(r registered) bool { return match.Pod(pods, r.Name) == pod })
+		return len(holder.Registered) > 0 && !slices.ContainsFunc(holder.Registered, func(r storedMember) bool { return match.Pod(pods, r.Name) == pod })
 	}
 	for pod, m := range members {
 		for otherPod, other := range members {
@@ -88,7 +88,7 @@ func hasTwoLeaderLocks(pods *facts.Table[facts.Pod], members map[string]*member)
 }
 
 // addWithoutPod adds the members that only the store knows.
-func (k *cluster) addWithoutPod(pods *facts.Table[facts.Pod], all []registered) {
+func (k *cluster) addWithoutPod(pods *facts.Table[facts.Pod], all []storedMember) {
 	for _, r := range all {
 		if match.Pod(pods, r.Name) != "" {
 			continue

@@ -90,8 +90,8 @@ func TestAReplicaThatOnlyRestoresIsWellAndNoCopy(t *testing.T) {
 func TestAMemberWithoutAPodCounts(t *testing.T) {
 	require.Equal(t, []string{"db-0", "db-1", "db-2"}, replay.Facts(t, "steady", func(a answers) { delete(a, "db-2") }).Shards["data"].InSync)
 	f := replay.Facts(t, "steady", func(a answers) {
-		a["db-0"].Value.Registered = append(a["db-0"].Value.Registered, registered{Name: "stopped", State: "stopped"},
-			registered{Name: "killed", State: streaming, Timeline: 1}, registered{Name: "far", State: running, Timeline: 1, Tags: tags{ReplicateFrom: "killed"}})
+		a["db-0"].Value.Registered = append(a["db-0"].Value.Registered, storedMember{Name: "stopped", State: "stopped"},
+			storedMember{Name: "killed", State: streaming, Timeline: 1}, storedMember{Name: "far", State: running, Timeline: 1, Tags: tags{ReplicateFrom: "killed"}})
 	})
 	require.True(t, ct.IsNot(f.Members["stopped"].Healthy))
 	require.True(t, ct.IsNot(f.Members["killed"].CaughtUp), "nobody sends to it")
@@ -191,13 +191,13 @@ func TestTheStatusCodeTellsWhoHoldsTheLock(t *testing.T) {
 }
 
 func TestTwoLocks(t *testing.T) {
-	with := func(first, second []registered) *facts.Facts {
+	with := func(first, second []storedMember) *facts.Facts {
 		return replay.Facts(t, "steady", func(a answers) {
 			standby := a["db-1"].Value
 			a["db-0"].Value.Registered, standby.Registered, standby.Role, standby.Settings = first, second, "standby_leader", &settings{}
 		})
 	}
-	both := []registered{{Name: "db-0"}, {Name: "db-1"}}
+	both := []storedMember{{Name: "db-0"}, {Name: "db-1"}}
 	t.Run("two stores", func(t *testing.T) {
 		require.Contains(t, with(both[:1], both[1:]).Members["db-0"].Unknown["healthy"], "different clusters")
 	})

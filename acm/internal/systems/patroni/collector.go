@@ -74,7 +74,7 @@ func askStore(ctx context.Context, client *web.Client, address string, m *member
 		return fmt.Errorf("asking for the cluster's settings: %w", err)
 	}
 	var cluster struct {
-		Members []registered `json:"members"`
+		Members []storedMember `json:"members"`
 	}
 	err := client.Get(ctx, client.URL(address, "/cluster"), &cluster)
 	for _, r := range cluster.Members {

@@ -8,7 +8,10 @@ import (
 	"strings"
 )
 
-const running, streaming = "running", "streaming"
+const (
+	running   = "running"
+	streaming = "streaming"
+)
 
 // member is Patroni's status document, and what the store has if this member holds the lock.
 type member struct {
@@ -37,26 +40,26 @@ type member struct {
 		Scope string `json:"scope"`
 	} `json:"patroni"`
 
-	// Settings are nil unless the member holds the lock. Only then is Registered asked for.
-	Settings   *settings    `json:"settings,omitempty"`
-	Registered []registered `json:"registered,omitempty"`
+	// Settings is nil unless the member holds the lock. Registered is also read only from the holder.
+	Settings   *settings      `json:"settings,omitempty"`
+	Registered []storedMember `json:"registered,omitempty"`
 	// storedLag is that of a member without a pod, if the store knows it.
 	storedLag *float64
 }
 
-// registered is a member as it last wrote itself into the store. The entry outlasts it by the cluster's ttl at most.
-type registered struct {
+// storedMember is a member as it last wrote itself into the store. The entry outlasts the member by the cluster's ttl at most.
+type storedMember struct {
 	Name     string `json:"name"`
 	State    string `json:"state"`
 	Timeline int64  `json:"timeline,omitempty"`
 	Tags     tags   `json:"tags,omitzero"`
-	// lag is how many bytes it had not received; nil if unknown. Patroni itself goes by it in a failover.
+	// lag is how many bytes it had not received; nil if unknown. Patroni itself uses that in a failover.
 	lag *float64
 }
 
 // UnmarshalJSON reads a lag that is a number or "unknown" (utils.py, cluster_as_json).
-func (r *registered) UnmarshalJSON(text []byte) error {
-	type plain registered
+func (r *storedMember) UnmarshalJSON(text []byte) error {
+	type plain storedMember
 	all := struct {
 		*plain
 		Lag any `json:"lag"`
@@ -68,8 +71,8 @@ func (r *registered) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// memberState is that of PostgreSQL. For a running replica, newer versions list where its log comes from instead.
-func (r registered) memberState() string {
+// memberState returns the state of PostgreSQL. For a running replica, newer versions list where its log comes from instead.
+func (r storedMember) memberState() string {
 	if r.State == streaming || r.State == "in archive recovery" {
 		return running
 	}
@@ -86,8 +89,8 @@ type tags struct {
 	ReplicateFrom    any `json:"replicatefrom,omitempty"`
 }
 
-// isRuledOut reads a tag and the priority that goes with it (tags.py, _bool_tag). The tag comes first, and is true as Python
-// sees it: so is the text "false".
+// isRuledOut reports whether a tag such as nofailover is set, or else whether the matching priority is 0 or less (tags.py, _bool_tag).
+// The tag is true by Python's rules, so the string "false" is true, too.
 func isRuledOut(tag, priority any) bool {
 	if tag != nil {
 		return tag != false && tag != "" && tag != 0.0
@@ -108,23 +111,25 @@ type settings struct {
 	} `json:"postgresql,omitzero"`
 }
 
-var counted = regexp.MustCompile(`(?i)^(?:first|any)?\s*(\d{1,4})\s*\(`)
+// standbyCount matches the number at the start of synchronous_standby_names.
+var standbyCount = regexp.MustCompile(`(?i)^(?:first|any)?\s*(\d{1,4})\s*\(`)
 
-// standbysInNames is how many standbys synchronous_standby_names asks for: FIRST 2 (a, b), ANY 2 (a, b), 2 (a, b), or one of a
-// plain list (PostgreSQL's manual, "Replication"). It is 0 if the parameter is not set here.
+// standbysInNames returns how many standbys synchronous_standby_names requires: 2 for FIRST 2 (a, b), ANY 2 (a, b) or 2 (a, b), and 1 for a
+// plain list (PostgreSQL's manual, "Replication"). It returns 0 if the parameter is not set here.
 func (s *settings) standbysInNames() int {
 	names, _ := s.PostgreSQL.Parameters.StandbyNames.(string)
-	if names = strings.TrimSpace(names); names == "" {
+	names = strings.TrimSpace(names)
+	if names == "" {
 		return 0
 	}
-	if found := counted.FindStringSubmatch(names); found != nil {
+	if found := standbyCount.FindStringSubmatch(names); found != nil {
 		n, _ := strconv.Atoi(found[1]) //nolint:errcheck // four digits at most
 		return n
 	}
 	return 1
 }
 
-// isOn reads a switch as Patroni's parse_bool does; quorum is a synchronous mode since Patroni 4.
+// isOn reads a boolean setting as Patroni's parse_bool does. "quorum" is a synchronous mode since Patroni 4.
 func isOn(value any) bool {
 	switch strings.ToLower(fmt.Sprint(value)) {
 	case "on", "true", "yes", "1", "quorum":
@@ -135,22 +140,22 @@ func isOn(value any) bool {
 
 func (m *member) isRunning() bool { return m.State == running }
 
-// acceptsWrites says whether PostgreSQL runs as a primary. Patroni 4 has renamed the role.
+// acceptsWrites reports whether PostgreSQL runs as a primary. Patroni 4 has renamed the role.
 func (m *member) acceptsWrites() bool {
 	return m.isRunning() && (m.Role == "master" || m.Role == "primary")
 }
 
-// isDown says whether PostgreSQL neither runs nor is on its way. The other states are such as starting, creating replica
-// and restarting, or unknown when PostgreSQL does not answer Patroni.
+// isDown reports whether PostgreSQL has stopped or failed. It is false for states such as starting, creating replica
+// and restarting, and for unknown, which Patroni reports when PostgreSQL does not answer it.
 func (m *member) isDown() bool {
 	return strings.HasPrefix(m.State, "stop") || m.State == "crashed" || strings.Contains(m.State, "failed")
 }
 
-// mayLead says whether Patroni would ever promote the member (ha.py, failover_limitation).
+// mayLead reports whether Patroni would ever promote the member (ha.py, failover_limitation).
 func (m *member) mayLead() bool {
 	return !isRuledOut(m.Tags.NoFailover, m.Tags.FailoverPriority) && !m.WatchdogFailed
 }
 
-// synchronousMode says whether Patroni chooses this leader's synchronous standbys. In a standby cluster it does not,
+// synchronousMode reports whether Patroni chooses this leader's synchronous standbys. In a standby cluster it does not,
 // whatever the setting says (global_config.py, is_synchronous_mode).
 func (m *member) synchronousMode() bool { return m.acceptsWrites() && isOn(m.Settings.Synchronous) }

@@ -16,66 +16,75 @@ const (
 	maxReplies = 1 << 20
 	// maxIterations bounds what a server may ask for at a login; its default is 4,096. Nothing cancels the hashing.
 	maxIterations = 1_000_000
-	// costOfByte: three bytes of JSON become a struct.
+	// costOfByte is the memory that a byte of a reply may take: three bytes of JSON become a struct.
 	costOfByte = 48
 	// A header is a type and four bytes of length, which count themselves (PostgreSQL's manual, "Message Formats").
 	headerSize = 5
 )
 
-// messages follows what a server sends, before the library sees it.
-type messages struct {
+// messageChecker checks the messages of one connection before the library reads them.
+type messageChecker struct {
 	allowance *memory.Allowance
 	bytes     int
-	// begun is the message that has not ended yet; lacking how much of its body is to come.
-	begun   []byte
-	lacking int
+	// partial is the message that has not ended yet, and missingBytes how much of its body is still to come.
+	partial      []byte
+	missingBytes int
 }
 
-func (m *messages) scan(data []byte) error {
+// scan consumes the next bytes from the server, and fails at the first message that it rejects.
+func (m *messageChecker) scan(data []byte) error {
 	for len(data) > 0 {
-		if len(m.begun) < headerSize {
-			n := min(headerSize-len(m.begun), len(data))
-			if m.begun, data = append(m.begun, data[:n]...), data[n:]; len(m.begun) < headerSize {
+		if len(m.partial) < headerSize {
+			n := min(headerSize-len(m.partial), len(data))
+			m.partial = append(m.partial, data[:n]...)
+			data = data[n:]
+			if len(m.partial) < headerSize {
 				return nil
 			}
-			if err := m.declared(int64(binary.BigEndian.Uint32(m.begun[1:]))); err != nil {
+			if err := m.acceptLength(int64(binary.BigEndian.Uint32(m.partial[1:]))); err != nil {
 				return err
 			}
 		}
-		n := min(m.lacking, len(data))
-		if m.begun, m.lacking, data = append(m.begun, data[:n]...), m.lacking-n, data[n:]; m.lacking > 0 {
+		n := min(m.missingBytes, len(data))
+		m.partial = append(m.partial, data[:n]...)
+		m.missingBytes -= n
+		data = data[n:]
+		if m.missingBytes > 0 {
 			return nil
 		}
-		if err := check(m.begun[0], m.begun[headerSize:]); err != nil {
+		if err := checkMessage(m.partial[0], m.partial[headerSize:]); err != nil {
 			return err
 		}
-		m.begun = m.begun[:0]
+		m.partial = m.partial[:0]
 	}
 	return nil
 }
 
-func (m *messages) declared(length int64) error {
+// acceptLength checks the length that a header declares against the limits, and charges the memory allowance for the message.
+func (m *messageChecker) acceptLength(length int64) error {
 	if length < headerSize-1 {
 		return errors.New("answers with a message that is shorter than its header")
 	}
 	if int64(m.bytes)+1+length > maxReplies {
 		return bound.Size(maxReplies)
 	}
-	m.bytes, m.lacking = m.bytes+1+int(length), 1+int(length)-headerSize
-	return m.allowance.Spend((1 + int(length)) * costOfByte)
+	size := 1 + int(length) // with the type byte
+	m.bytes += size
+	m.missingBytes = size - headerSize
+	return m.allowance.Spend(size * costOfByte)
 }
 
-// check refuses what costs more than its length: SCRAM's iterations (RFC 5802, section 7), and a count of columns for
-// which the library allocates before it reads them.
-func check(kind byte, body []byte) error {
+// checkMessage rejects a message that costs more than its length: one with too many SCRAM iterations (RFC 5802, section 7), or with a
+// count of columns, for which the library allocates before it reads them.
+func checkMessage(kind byte, body []byte) error {
 	switch kind {
-	case 'R':
+	case 'R': // Authentication
 		if _, count, found := bytes.Cut(body, []byte(",i=")); found {
 			if n, err := strconv.Atoi(string(count)); err != nil || n > maxIterations {
 				return fmt.Errorf("asks for more than %d iterations of SCRAM", maxIterations)
 			}
 		}
-	case 'T', 'D':
+	case 'T', 'D': // RowDescription, DataRow
 		if len(body) >= 2 && binary.BigEndian.Uint16(body) > 1 {
 			return errors.New("answers with more than one column")
 		}

@@ -19,26 +19,31 @@ const (
 	portAnnotation = "assent.dev/postgresql-port"
 )
 
-// Kind makes collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
+// Kind returns the constructor of collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
 // tls.key for TLS. Without them the user is postgres, and has no password.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		port, secrets := collectorapi.Port(settings, defaultPort), collectorapi.Credentials(dir, a, settings)
+		port := collectorapi.Port(settings, defaultPort)
+		secrets := collectorapi.Credentials(dir, a, settings)
 		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*state, error) {
 			return askServer(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
-		}, describe)
+		}, describeServer)
 	}
 }
 
-func describe(s *state) *replicas.Server {
+// describeServer converts a server's state for package replicas.
+func describeServer(s *state) *replicas.Server {
 	// A promoted standby keeps the system identifier, and begins a timeline.
-	log, at := fmt.Sprint(s.System, "/", s.Timeline), replicas.Position{Offset: s.Position}
+	log := fmt.Sprint(s.System, "/", s.Timeline)
+	at := replicas.Position{Offset: s.Position}
 	server := &replicas.Server{Name: s.Name, Cluster: s.System}
 	for _, row := range s.Senders {
 		server.Links = append(server.Links, linkOf(row))
 	}
 	if !s.Standby {
-		server.Log, server.Ends, server.Needed = log, []replicas.Position{at}, needed(s.Synchronous)
+		server.Log = log
+		server.Ends = []replicas.Position{at}
+		server.Needed = standbysNeeded(s.Synchronous)
 		server.KeptFrom = s.OldestWAL
 		return server
 	}
@@ -59,6 +64,7 @@ func describe(s *state) *replicas.Server {
 	return server
 }
 
+// linkOf converts a row of pg_stat_replication.
 func linkOf(row sender) replicas.Link {
 	link := replicas.Link{
 		Key: strconv.FormatInt(row.PID, 10), Name: row.Name, Host: row.Host,
@@ -73,14 +79,18 @@ func linkOf(row sender) replicas.Link {
 	return link
 }
 
-var counted = regexp.MustCompile(`(?i)^\s*(?:any|first)?\s*(\d{1,4})\s*\(`)
+// standbyCount matches the number at the start of synchronous_standby_names.
+var standbyCount = regexp.MustCompile(`(?i)^\s*(?:any|first)?\s*(\d{1,4})\s*\(`)
 
-// needed reads synchronous_standby_names. A bare list means one of it. Any session may turn synchronous_commit on, so
-// that setting does not count.
-func needed(names string) int {
-	if found := counted.FindStringSubmatch(names); found != nil {
+// standbysNeeded returns how many standbys synchronous_standby_names requires. A list without a number requires one. Any session may turn
+// synchronous_commit on, so that setting does not count.
+func standbysNeeded(names string) int {
+	if found := standbyCount.FindStringSubmatch(names); found != nil {
 		n, _ := strconv.Atoi(found[1]) //nolint:errcheck // four digits
 		return n
 	}
-	return min(1, len(strings.TrimSpace(names)))
+	if strings.TrimSpace(names) == "" {
+		return 0
+	}
+	return 1
 }

@@ -80,7 +80,7 @@ func TestSlots(t *testing.T) {
 	require.Nil(t, ct.Raw(replay("").Facts(t, "steady", func(answers) {}), "slots"))
 	f := replay("").Facts(t, "steady", func(a answers) { a["db-2"].Value.Slot = "db_2" })
 	require.Equal(t, map[string]any{"db-2": "db_2"}, ct.Raw(f, "slots"))
-	require.ErrorContains(t, (&state{System: "1", Slot: "x'); DROP TABLE t; --"}).check(), "slot name")
+	require.ErrorContains(t, (&state{System: "1", Slot: "x'); DROP TABLE t; --"}).validate(), "slot name")
 }
 
 func TestOnlyNamedStandbysThatStreamAcknowledge(t *testing.T) {
@@ -108,14 +108,14 @@ func TestABaseBackupIsAReplicaOnItsWay(t *testing.T) {
 
 func TestHowManyStandbysAWriteNeeds(t *testing.T) {
 	for names, want := range map[string]int{"": 0, " ": 0, "*": 1, "a, b": 1, `2 ("app")`: 2, "FIRST 2(a,b,c)": 2, "any 3 (*)": 3, `"2"`: 1} {
-		require.Equal(t, want, needed(names), names)
+		require.Equal(t, want, standbysNeeded(names), names)
 	}
 }
 
 func TestAUserWhoSeesOnlyNullsIsToldWhatToGrant(t *testing.T) {
-	require.NoError(t, (&state{System: "1"}).check(), "a single instance has nothing to hide")
-	require.ErrorContains(t, (&state{System: "1", Standby: true}).check(), "pg_monitor")
-	require.ErrorContains(t, (&state{System: "1", Senders: []sender{{}}}).check(), "pg_monitor")
+	require.NoError(t, (&state{System: "1"}).validate(), "a single instance has nothing to hide")
+	require.ErrorContains(t, (&state{System: "1", Standby: true}).validate(), "pg_monitor")
+	require.ErrorContains(t, (&state{System: "1", Senders: []sender{{}}}).validate(), "pg_monitor")
 }
 
 // echo asks for a password in clear text, and refuses with all that it has heard.
@@ -143,9 +143,9 @@ func TestTheEnvironmentHasNoSay(t *testing.T) {
 	}
 	config, err := parseBlank()
 	require.NoError(t, err)
-	before := blank
-	t.Cleanup(func() { blank = before })
-	blank = func() (*pgconn.Config, error) { return config, nil }
+	before := blankConfig
+	t.Cleanup(func() { blankConfig = before })
+	blankConfig = func() (*pgconn.Config, error) { return config, nil }
 	_, err = askServer(t.Context(), bt.Serve(t, echo), credentials.Folder{}, "default")
 	require.ErrorContains(t, err, "user postgres")
 	require.NotRegexp(t, "environment|none", err.Error())
@@ -181,11 +181,11 @@ func FuzzMessages(f *testing.F) {
 	f.Add([]byte("N\x00\x00\x00\x04D\x00\x00\x00\x00"), uint(7))
 	f.Fuzz(func(t *testing.T, stream []byte, cut uint) {
 		cut %= uint(len(stream) + 1)
-		parts := &messages{}
+		parts := &messageChecker{}
 		err := parts.scan(stream[:cut])
 		if err == nil {
 			err = parts.scan(stream[cut:])
 		}
-		require.Equal(t, (&messages{}).scan(stream), err)
+		require.Equal(t, (&messageChecker{}).scan(stream), err)
 	})
 }

@@ -22,12 +22,12 @@ import (
 
 const defaultUser = "postgres"
 
-// blank is a configuration that has nothing from the ACM's environment or home folder. The library takes only one that
-// it has parsed, and fills in from there whatever the text leaves out. So the text names every key.
-var blank = sync.OnceValues(parseBlank)
+// blankConfig returns a configuration that has nothing from the ACM's environment or home folder. The library accepts only a configuration
+// that it has parsed, and fills in from those places whatever the text leaves out. So the text names every key.
+var blankConfig = sync.OnceValues(parseBlank)
 
 func parseBlank() (*pgconn.Config, error) {
-	// No text overrides this one.
+	// No key of the text overrides this variable.
 	if err := os.Unsetenv("PGSERVICE"); err != nil {
 		return nil, err
 	}
@@ -36,35 +36,39 @@ func parseBlank() (*pgconn.Config, error) {
 		target_session_attrs=any min_protocol_version=3.0 max_protocol_version=3.0 channel_binding=disable require_auth=''`)
 }
 
-// connect logs in with what the folder has, and returns what read makes of the session.
-func connect(ctx context.Context, address string, secrets credentials.Folder, namespace string, read stateReader) (*state, error) {
+// connectAndRead logs in with the folder's credentials, and returns the result of calling read on the session.
+func connectAndRead(ctx context.Context, address string, secrets credentials.Folder, namespace string, read stateReader) (*state, error) {
 	secrets = secrets.To(address)
-	user, password, err1 := secrets.Login("")
-	secure, err2 := secrets.TLS().Config()
-	config, err3 := blank()
-	if err := errors.Join(err1, err2, err3); err != nil {
+	user, password, loginErr := secrets.Login("")
+	secure, tlsErr := secrets.TLS().Config()
+	config, configErr := blankConfig()
+	if err := errors.Join(loginErr, tlsErr, configErr); err != nil {
 		return nil, err
 	}
 	socket, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = socket.Close() }()                                              // it was only read
-	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })() //nolint:errcheck // it may be closed
+	defer func() { _ = socket.Close() }() // it was only read
+	// A deadline in the past interrupts reads and writes when ctx ends.
+	stopInterrupting := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) }) //nolint:errcheck // it may be closed
+	defer stopInterrupting()
 	conn := socket
 	if secure != nil {
 		host, _, _ := net.SplitHostPort(address) //nolint:errcheck // it was dialed
-		if conn, err = startTLS(ctx, socket, credentials.For(secure, host, namespace)); err != nil {
+		conn, err = startTLS(ctx, socket, credentials.For(secure, host, namespace))
+		if err != nil {
 			return nil, err
 		}
 	}
 	config = config.Copy()
-	config.User, config.Password = cmp.Or(user, defaultUser), password
+	config.User = cmp.Or(user, defaultUser)
+	config.Password = password
 	config.RuntimeParams = map[string]string{"application_name": "assent", "search_path": "pg_catalog"}
 	// The library turns a failed read into "conn closed", and may read in the background.
 	var refused atomic.Pointer[error]
-	replies := &messages{allowance: memory.AllowanceOf(ctx)}
-	config.DialFunc = once(bound.Conn(conn, func(data []byte) error {
+	replies := &messageChecker{allowance: memory.AllowanceOf(ctx)}
+	config.DialFunc = dialOnce(bound.Conn(conn, func(data []byte) error {
 		err := replies.scan(data)
 		if err != nil {
 			refused.Store(&err)
@@ -72,8 +76,9 @@ func connect(ctx context.Context, address string, secrets credentials.Folder, na
 		return err
 	}))
 	value, err := inSession(ctx, config, read)
-	if why := refused.Load(); err != nil && why != nil {
-		return nil, *why
+	rejection := refused.Load()
+	if err != nil && rejection != nil {
+		return nil, *rejection
 	}
 	return value, err
 }
@@ -83,13 +88,14 @@ type stateReader func(context.Context, *pgconn.PgConn) (*state, error)
 func inSession(ctx context.Context, config *pgconn.Config, read stateReader) (*state, error) {
 	session, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
-		return nil, cause(err)
+		return nil, rootCause(err)
 	}
 	defer func() { _ = session.Close(ctx) }() // or the server logs a lost connection
 	return read(ctx, session)
 }
 
-func onlyValue(ctx context.Context, session *pgconn.PgConn, statement string) ([]byte, error) {
+// querySingleValue runs a statement that must return one row with one column.
+func querySingleValue(ctx context.Context, session *pgconn.PgConn, statement string) ([]byte, error) {
 	results, err := session.Exec(ctx, statement).ReadAll()
 	if err != nil {
 		return nil, err
@@ -100,8 +106,8 @@ func onlyValue(ctx context.Context, session *pgconn.PgConn, statement string) ([
 	return results[0].Rows[0][0], nil
 }
 
-// once hands the connection to the library. After a time-out that would dial again, to cancel the query.
-func once(conn net.Conn) pgconn.DialFunc {
+// dialOnce returns a DialFunc that returns conn once, and then fails. After a time-out the library would dial again, to cancel the query.
+func dialOnce(conn net.Conn) pgconn.DialFunc {
 	left := make(chan net.Conn, 1)
 	left <- conn
 	close(left)
@@ -113,13 +119,13 @@ func once(conn net.Conn) pgconn.DialFunc {
 	}
 }
 
-// cause leaves out the address that the library believes to have dialed.
-func cause(err error) error {
-	if refused, is := errors.AsType[*pgconn.PgError](err); is {
-		return refused
+// rootCause returns the server's error, or else the innermost one. The library's wrappers name an address that was never dialed.
+func rootCause(err error) error {
+	if serverErr, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return serverErr
 	}
 	for {
-		if joined, is := err.(interface{ Unwrap() []error }); is {
+		if joined, ok := err.(interface{ Unwrap() []error }); ok {
 			err = joined.Unwrap()[0]
 		} else if inner := errors.Unwrap(err); inner != nil {
 			err = inner
@@ -129,8 +135,8 @@ func cause(err error) error {
 	}
 }
 
-// startTLS sends an SSLRequest (PostgreSQL's manual, "SSL Session Encryption"). The library could, but would then keep
-// the messages out of sight.
+// startTLS sends an SSLRequest and does the handshake (PostgreSQL's manual, "SSL Session Encryption"). The library could do that, but
+// messageChecker would then see only encrypted bytes.
 func startTLS(ctx context.Context, socket net.Conn, secure *tls.Config) (net.Conn, error) {
 	if _, err := io.WriteString(socket, "\x00\x00\x00\x08\x04\xd2\x16\x2f"); err != nil {
 		return nil, err

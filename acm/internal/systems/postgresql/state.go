@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// state is what one server says of itself. Positions are bytes of the write-ahead log.
+// state is what one server reports about itself. Positions are bytes of the write-ahead log.
 type state struct {
 	System string `json:"system"`
 	// Timeline is the one that a primary writes, or that a standby receives.
@@ -34,9 +34,9 @@ type state struct {
 	Senders     []sender `json:"senders"`
 	// Slot is the replication slot that a standby uses at its source.
 	Slot string `json:"slot,omitempty"`
-	// Privileged: the user sees more of receivers and senders than that they exist.
+	// Privileged is true if the user may read the details of receivers and senders.
 	Privileged bool `json:"privileged"`
-	// CheckpointTimeline is that of the last checkpoint. A standby without a receiver tells no other.
+	// CheckpointTimeline is that of the last checkpoint. A standby without a receiver reports no other timeline.
 	CheckpointTimeline int64 `json:"checkpoint_timeline,omitempty"`
 	// Restores is true for a standby that can also get WAL from an archive.
 	Restores bool `json:"restores,omitempty"`
@@ -55,9 +55,9 @@ type sender struct {
 	Received  *int64 `json:"received"`
 }
 
-// statement takes only two words from primary_conninfo, which may have a password. A sender with a database serves a
-// logical subscriber, which is no replica.
-const statement = `SELECT json_build_object(
+// stateStatement reads the state as one JSON value. It takes only the host and the name from primary_conninfo, which may have a password.
+// A sender with a database serves a logical subscriber, which is no replica.
+const stateStatement = `SELECT json_build_object(
 	'system', (SELECT system_identifier::text FROM pg_control_system()),
 	'standby', standby,
 	'timeline', CASE WHEN standby THEN r.received_tli ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int END,
@@ -82,11 +82,11 @@ FROM pg_is_in_recovery() standby
 	LEFT JOIN (SELECT setting AS conninfo FROM pg_settings WHERE name = 'primary_conninfo') c ON true`
 
 func askServer(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*state, error) {
-	return connect(ctx, address, secrets, namespace, readState)
+	return connectAndRead(ctx, address, secrets, namespace, readState)
 }
 
 func readState(ctx context.Context, session *pgconn.PgConn) (*state, error) {
-	text, err := onlyValue(ctx, session, statement)
+	text, err := querySingleValue(ctx, session, stateStatement)
 	if err != nil {
 		return nil, err
 	}
@@ -97,10 +97,10 @@ func readState(ctx context.Context, session *pgconn.PgConn) (*state, error) {
 	if !s.Standby && s.MayListWAL {
 		s.OldestWAL = oldestWAL(ctx, session)
 	}
-	return s, s.check()
+	return s, s.validate()
 }
 
-// oldestWALStatement is apart from statement, since it fails without the right to call pg_ls_waldir. A segment's name is its
+// oldestWALStatement is separate from stateStatement, since it fails without the right to call pg_ls_waldir. A segment's name is its
 // timeline, the upper half of its position, and its number within that half (XLogFileName in xlog_internal.h).
 const oldestWALStatement = `SELECT ('x' || left(oldest, 8))::bit(32)::bigint * 4294967296
 		+ ('x' || right(oldest, 8))::bit(32)::bigint * pg_size_bytes(current_setting('wal_segment_size'))
@@ -108,7 +108,7 @@ FROM (SELECT min(right(name, 16) COLLATE "C") AS oldest FROM pg_ls_waldir() WHER
 
 // oldestWAL returns the position at which the server's oldest segment begins. It returns 0 after an error, since no verdict needs it.
 func oldestWAL(ctx context.Context, session *pgconn.PgConn) int64 {
-	text, err := onlyValue(ctx, session, oldestWALStatement)
+	text, err := querySingleValue(ctx, session, oldestWALStatement)
 	if err != nil {
 		return 0
 	}
@@ -122,7 +122,8 @@ func oldestWAL(ctx context.Context, session *pgconn.PgConn) int64 {
 // slotName is what ReplicationSlotValidateName in slot.c allows, or nothing. The bundle puts it into a command for people.
 var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
 
-func (s *state) check() error {
+// validate fails if the state is incomplete, hidden from the user, or exceeds the limits.
+func (s *state) validate() error {
 	if s.System == "" {
 		return errors.New("tells no system identifier; is it PostgreSQL?")
 	}

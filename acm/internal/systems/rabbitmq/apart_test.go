@@ -17,7 +17,7 @@ import (
 )
 
 // alone is a node that lost its data and has begun a cluster of its own, as RabbitMQ 4.2.4 does.
-func alone(i int) []listed { return []listed{{Name: name(i), Running: true}} }
+func alone(i int) []listedNode { return []listedNode{{Name: name(i), Running: true}} }
 
 func TestANodeWithAClusterOfItsOwnHasNothing(t *testing.T) {
 	log := quorum(1, 0, 1, 2)
@@ -33,12 +33,12 @@ func TestANodeWithAClusterOfItsOwnHasNothing(t *testing.T) {
 
 func TestOfTwoClustersTheOneWithMoreNodesCounts(t *testing.T) {
 	one := clusterOf(nil, reported(0, false, alone(0)), reported(1, false, view(0, 2)), refused)
-	require.Equal(t, map[string]bool{pod(0): true}, one.apart, "an empty cluster lists nobody else")
+	require.Equal(t, map[string]bool{pod(0): true}, one.foreign, "an empty cluster lists nobody else")
 	f := factsOf([]queue{}, reported(0, false, alone(0)), reported(1, false, alone(1)), reported(2, false, alone(2)))
 	require.Nil(t, f.Shards, "it cannot be told whose list counts")
 	require.Nil(t, f.Members[pod(0)].CaughtUp)
 	require.Contains(t, f.Members[pod(0)].Unknown["caught_up"], "different clusters")
-	require.Empty(t, clusterOf(nil, reported(0, false, alone(0))).apart, "a cluster of one")
+	require.Empty(t, clusterOf(nil, reported(0, false, alone(0))).foreign, "a cluster of one")
 }
 
 // The first pod that answers has an empty list of queues.
@@ -65,10 +65,10 @@ func TestTheQueuesAreThoseOfTheClusterThatCounts(t *testing.T) {
 
 func TestSecondCluster(t *testing.T) {
 	mixed := match.Mixed{}
-	unknown := func(sees []listed, third ask.Answer[node]) string {
+	unknown := func(sees []listedNode, third ask.Answer[node]) string {
 		k := clusterOf([]queue{}, reported(0, false, sees), reported(1, false, sees), third)
-		k.remember(mixed, len(k.apart) > 0)
-		f := k.facts()
+		k.updateMixed(mixed, len(k.foreign) > 0)
+		f := k.buildFacts()
 		require.Empty(t, f.Members[pod(0)].Unknown)
 		return f.Members[pod(2)].Unknown["shards"]
 	}

@@ -23,15 +23,16 @@ type api struct {
 	secrets credentials.Folder
 }
 
-// get asks the node at the address.
-func (a api) get(ctx context.Context, address, path string, into any) error {
+// getJSON reads a path below /api/ from the node at the address. Without a configured user it logs in as guest.
+func (a api) getJSON(ctx context.Context, address, path string, into any) error {
 	user, err := a.secrets.To(address).Text("username")
 	if err != nil {
 		return err
 	}
 	url := a.URL(address, "/api/"+path)
 	if user == "" {
-		user, url = guest, strings.Replace(url, "://", "://"+guest+":"+guest+"@", 1)
+		user = guest
+		url = strings.Replace(url, "://", "://"+guest+":"+guest+"@", 1)
 	}
 	err = a.Get(ctx, url, into)
 	if web.Refusal(err, http.StatusUnauthorized, http.StatusForbidden) != nil {
@@ -40,8 +41,8 @@ func (a api) get(ctx context.Context, address, path string, into any) error {
 	return err
 }
 
-// listed is a node as any node sees it.
-type listed struct {
+// listedNode is an entry of /api/nodes.
+type listedNode struct {
 	Name       string   `json:"name"`
 	Running    bool     `json:"running"`
 	Partitions []string `json:"partitions"`
@@ -49,51 +50,53 @@ type listed struct {
 	DiskAlarm  bool     `json:"disk_free_alarm"`
 }
 
-// node is what one node says.
+// node is what one node reports.
 type node struct {
 	name string
-	// sees are all nodes of the cluster.
-	sees []listed
-	// critical: queues would lose their majority without it; nil when it does not tell. The list of queues calls members
-	// without a vote online. This check does not count them (rabbit_quorum_queue:filter_quorum_critical), and it covers
+	// clusterNodes are all nodes of the cluster.
+	clusterNodes []listedNode
+	// critical is true if queues would lose their majority without this node; nil if it does not report that. The list of queues shows
+	// members without a vote as online. This check does not count them (rabbit_quorum_queue:filter_quorum_critical), and it covers
 	// Khepri (rabbit_upgrade_preparation:endangered_critical_components).
 	critical *bool
-	// entries are nil when it does not tell, for the reason untold.
-	entries *entries
-	failure error
-	// omits says that metrics leave out copies of quorum queues that are older than RabbitMQ 4.2.
-	omits bool
+	// If indexes is nil, indexesErr has the reason.
+	indexes    *logIndexes
+	indexesErr error
+	// omitsOldCopies is true if the metrics leave out copies of quorum queues that are older than RabbitMQ 4.2.
+	omitsOldCopies bool
 }
 
-// node asks the one at the address for itself and the others, and at the other address how far its queues are.
-func (a api) node(ctx context.Context, address, metrics string) (*node, error) {
+// queryNode reads a node's name and its view of the cluster from the management API at address, and its log indexes from metrics.
+func (a api) queryNode(ctx context.Context, address, metrics string) (*node, error) {
 	var overview struct {
 		Node    string `json:"node"`
 		Version string `json:"rabbitmq_version"`
 	}
 	n := &node{}
 	var asked recovery.Group
-	var err1, err2 error
-	asked.Go(func() { err1 = a.get(ctx, address, "overview?columns=node,rabbitmq_version", &overview) })
+	var overviewErr, nodesErr error
+	asked.Go(func() { overviewErr = a.getJSON(ctx, address, "overview?columns=node,rabbitmq_version", &overview) })
 	asked.Go(func() {
-		err2 = a.get(ctx, address, "nodes?columns=name,running,partitions,mem_alarm,disk_free_alarm", &n.sees)
+		nodesErr = a.getJSON(ctx, address, "nodes?columns=name,running,partitions,mem_alarm,disk_free_alarm", &n.clusterNodes)
 	})
-	asked.Go(func() { // whoever does not tell this may tell the rest
-		err := a.get(ctx, address, "health/checks/node-is-quorum-critical", &struct{}{})
-		var no *web.Status
+	asked.Go(func() { // if this check fails, the other answers still count
+		err := a.getJSON(ctx, address, "health/checks/node-is-quorum-critical", &struct{}{})
+		var status *web.Status
 		switch {
 		case err == nil:
 			n.critical = new(false)
-		case errors.As(err, &no) && no.Code == http.StatusServiceUnavailable:
+		case errors.As(err, &status) && status.Code == http.StatusServiceUnavailable:
 			n.critical = new(true)
 		}
 	})
 	asked.Go(func() {
-		if n.entries, n.failure = a.entries(ctx, metrics); n.failure != nil {
-			n.failure = errors.New(bound.Reason(n.failure))
+		n.indexes, n.indexesErr = a.readLogIndexes(ctx, metrics)
+		if n.indexesErr != nil {
+			n.indexesErr = errors.New(bound.Reason(n.indexesErr))
 		}
 	})
 	asked.Wait()
-	n.name, n.omits = overview.Node, omitsOld(overview.Version)
-	return n, cmp.Or(err1, err2, bound.Members(len(n.sees)), bound.Names(n.name))
+	n.name = overview.Node
+	n.omitsOldCopies = versionOmitsOldCopies(overview.Version)
+	return n, cmp.Or(overviewErr, nodesErr, bound.Members(len(n.clusterNodes)), bound.Names(n.name))
 }

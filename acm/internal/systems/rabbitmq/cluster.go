@@ -17,66 +17,72 @@ const (
 	stream      = "stream"
 )
 
-// cluster is what all answers together say.
+// cluster combines the answers of one collection.
 type cluster struct {
 	answers map[string]ask.Answer[node]
-	// queues are nil when nobody told, for the reason untold.
-	queues  []queue
-	failure error
+	// If queues is nil, queuesErr has the reason.
+	queues    []queue
+	queuesErr error
 	// podOf is the pod of a node.
 	podOf map[string]string
-	// apart are pods whose node is of another cluster.
-	apart map[string]bool
-	mixed match.Mixed
-	// required is what every copy of a quorum queue must have, and goalless says why that is not known of some.
-	required map[string]float64
-	goalless map[string]string
+	// foreign are pods whose node is of another cluster.
+	foreign map[string]bool
+	mixed   match.Mixed
+	// required has, by quorum queue, the log index that every copy must have. whyNoGoal has the reason where that is unknown.
+	required  map[string]float64
+	whyNoGoal map[string]string
 }
 
-// match finds the pods of the nodes: by their answers, then by the host in their names.
-func (k *cluster) match(known map[string]string, pods *facts.Table[facts.Pod]) {
-	k.podOf = match.ByAnswer(known, k.answers, func(a ask.Answer[node]) string { return cmp.Or(a.Value, &node{}).name })
-	match.ByAddress(k.podOf, pods, k.seen(), func(name string) []string { return []string{name} })
+// matchPods finds the pods of the nodes: by their answers, then by the host in their names.
+func (k *cluster) matchPods(known map[string]string, pods *facts.Table[facts.Pod]) {
+	k.podOf = match.ByAnswer(known, k.answers, func(a ask.Answer[node]) string {
+		if a.Value == nil {
+			return ""
+		}
+		return a.Value.name
+	})
+	match.ByAddress(k.podOf, pods, k.listedNodes(), func(name string) []string { return []string{name} })
 }
 
-// seen are the nodes that anybody lists, and whether anybody says that they run.
-func (k *cluster) seen() map[string]bool {
+// listedNodes returns the nodes that any node of this cluster lists. The value is true if any lists it as running.
+func (k *cluster) listedNodes() map[string]bool {
 	running := map[string]bool{}
 	for pod, a := range k.answers {
-		if a.Value == nil || k.apart[pod] {
+		if a.Value == nil || k.foreign[pod] {
 			continue
 		}
-		for _, n := range a.Value.sees {
+		for _, n := range a.Value.clusterNodes {
 			running[n.Name] = running[n.Name] || n.Running
 		}
 	}
 	return running
 }
 
-// pod names a node by its pod, or by itself where it has none.
-func (k *cluster) pod(name string) string { return cmp.Or(k.podOf[name], name) }
+// podOrNodeName returns the pod of a node, or the node's own name if it has no pod.
+func (k *cluster) podOrNodeName(name string) string { return cmp.Or(k.podOf[name], name) }
 
-// facts makes the normal form of the answers.
-func (k *cluster) facts() *facts.Facts {
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Shards: k.shards(), Raw: k.raw()}
+// buildFacts converts the answers to facts.
+func (k *cluster) buildFacts() *facts.Facts {
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Shards: k.buildShards(), Raw: k.rawFacts()}
 	running := map[string]bool{}
-	for name, runs := range k.seen() {
-		running[k.pod(name)] = runs
+	for name, runs := range k.listedNodes() {
+		running[k.podOrNodeName(name)] = runs
 	}
-	behind, unsure := behindIn(f.Shards), k.unsure()
-	lost := slices.IndexFunc(k.queues, queue.anywhere)
+	behind := behindIn(f.Shards)
+	whyUnknownProgress := k.podsWithUnknownProgress()
+	unplacedQueue := slices.IndexFunc(k.queues, queue.hasUnknownMembers)
 	for pod, a := range k.answers {
-		f.Members[pod] = k.member(a, running[pod], behind[pod], unsure[pod])
+		f.Members[pod] = k.buildMember(a, running[pod], behind[pod], whyUnknownProgress[pod])
 		_, listed := running[pod]
-		if k.apart[pod] {
+		if k.foreign[pod] {
 			f.Members[pod] = &facts.Member{Voter: &listed, Healthy: new(false), CaughtUp: new(false), Unknown: map[string]string{}}
 		}
 		// The list of queues is one cluster's. It says nothing of what a node of another cluster holds.
 		if k.mixed[pod] && !listed {
 			f.Members[pod].Unknown["shards"] = match.OtherCluster
 		}
-		if lost >= 0 {
-			f.Members[pod].Unknown["shards"] = "queue " + k.queues[lost].key() + " is listed without its members"
+		if unplacedQueue >= 0 {
+			f.Members[pod].Unknown["shards"] = "queue " + k.queues[unplacedQueue].fullName() + " is listed without its members"
 		}
 	}
 	for pod := range running {
@@ -87,86 +93,90 @@ func (k *cluster) facts() *facts.Facts {
 	return f
 }
 
-// member is the row of one pod. Runs: another node says so. Unsure is why it is not known whether it is behind.
-func (k *cluster) member(a ask.Answer[node], runs, behind bool, unsure string) *facts.Member {
+// buildMember returns the row of one pod. listedAsRunning is true if some node lists the pod's node as running.
+// whyUnknownProgress is empty if it is known whether the node is behind.
+func (k *cluster) buildMember(a ask.Answer[node], listedAsRunning, behind bool, whyUnknownProgress string) *facts.Member {
 	m := &facts.Member{Voter: new(true), Unknown: map[string]string{}}
 	switch {
-	case a.Refused != "" && runs:
-		m.CaughtUp, m.Unknown["healthy"] = new(false), "it runs and takes no requests: it starts, or is drained"
+	case a.Refused != "" && listedAsRunning:
+		m.CaughtUp = new(false)
+		m.Unknown["healthy"] = "it runs and takes no requests: it starts, or is drained"
 	case a.Value == nil:
 		a.Unanswered(m)
 	default:
-		m.Healthy = new(a.Value.well())
-		if a.Value.self().DiskAlarm {
+		m.Healthy = new(a.Value.isHealthy())
+		if a.Value.ownEntry().DiskAlarm {
 			m.DiskError = "RabbitMQ has raised its disk alarm"
 		}
-		if k.queues == nil {
-			m.Unknown["caught_up"] = "not known which queues there are: " + k.failure.Error()
-			break
+		switch {
+		case k.queues == nil:
+			m.Unknown["caught_up"] = "not known which queues there are: " + k.queuesErr.Error()
+		case whyUnknownProgress != "" && !behind:
+			m.Unknown["caught_up"] = whyUnknownProgress
+		default:
+			m.CaughtUp = new(!behind)
 		}
-		if unsure != "" && !behind {
-			m.Unknown["caught_up"] = unsure
-			break
-		}
-		m.CaughtUp = new(!behind)
 	}
 	return m
 }
 
-// self is how the node sees itself.
-func (n *node) self() listed {
-	i := slices.IndexFunc(n.sees, func(l listed) bool { return l.Name == n.name })
+// ownEntry returns the node's own entry in its list of nodes, or the zero value.
+func (n *node) ownEntry() listedNode {
+	i := slices.IndexFunc(n.clusterNodes, func(l listedNode) bool { return l.Name == n.name })
 	if i < 0 {
-		return listed{}
+		return listedNode{}
 	}
-	return n.sees[i]
+	return n.clusterNodes[i]
 }
 
-// well: the node runs, and no partition is between it and others. One with an alarm takes no messages, and still votes.
-func (n *node) well() bool {
-	self := n.self()
+// isHealthy reports whether the node runs and sees no partition. An alarm does not count: such a node takes no messages, but still votes.
+func (n *node) isHealthy() bool {
+	self := n.ownEntry()
 	return self.Running && len(self.Partitions) == 0
 }
 
-// shards are the durable queues; nil when nobody tells.
-func (k *cluster) shards() map[string]*facts.Shard {
+// buildShards returns a shard for each durable queue whose members are known, or nil if the queues are unknown.
+func (k *cluster) buildShards() map[string]*facts.Shard {
 	if k.queues == nil {
 		return nil
 	}
-	running := k.seen()
+	running := k.listedNodes()
 	shards := map[string]*facts.Shard{}
 	for _, q := range k.queues {
-		if q.anywhere() {
+		if q.hasUnknownMembers() {
 			continue
 		}
-		least := len(q.Members)/2 + 1
+		minInSync := len(q.Members)/2 + 1
 		if q.Type == classic {
-			least = 1
-			q.Leader, q.Members, q.Online = q.Node, append(q.Mirrors, q.Node), q.Synchronized
+			minInSync = 1
+			q.Leader = q.Node
+			q.Members = append(q.Mirrors, q.Node)
+			q.Online = q.Synchronized
 			if running[q.Node] {
 				q.Online = append(q.Online, q.Node)
 			}
 		}
-		q.Online = slices.DeleteFunc(slices.Clone(q.Online), func(name string) bool { return k.lacks(name, q) || k.apart[k.podOf[name]] })
-		s := &facts.Shard{Replicas: k.pods(q.Members), InSync: k.pods(q.Online), MinInSync: least}
+		q.Online = slices.DeleteFunc(slices.Clone(q.Online), func(name string) bool { return k.isCopyBehind(name, q) || k.foreign[k.podOf[name]] })
+		s := &facts.Shard{Replicas: k.podNames(q.Members), InSync: k.podNames(q.Online), MinInSync: minInSync}
 		if q.Leader != "" {
-			s.Leader = k.pod(q.Leader)
+			s.Leader = k.podOrNodeName(q.Leader)
 		}
-		shards[q.key()] = s
+		shards[q.fullName()] = s
 	}
 	return shards
 }
 
-func (k *cluster) pods(names []string) []string {
+// podNames returns podOrNodeName of each node, sorted.
+func (k *cluster) podNames(names []string) []string {
 	pods := make([]string, 0, len(names))
 	for _, name := range names {
-		pods = append(pods, k.pod(name))
+		pods = append(pods, k.podOrNodeName(name))
 	}
 	slices.Sort(pods)
 	return pods
 }
 
-// behindIn are the pods that have a copy of a shard and are not in sync there.
+// behindIn returns, for each pod with a copy of a shard, whether one of its copies is not in sync.
 func behindIn(shards map[string]*facts.Shard) map[string]bool {
 	behind := map[string]bool{}
 	for _, s := range shards {
@@ -177,32 +187,39 @@ func behindIn(shards map[string]*facts.Shard) map[string]bool {
 	return behind
 }
 
-// raw is what a bundle's own rules look at.
-func (k *cluster) raw() map[string]any {
-	critical, nodes, alarms := map[string]any{}, map[string]any{}, []any{}
+// rawFacts returns the facts for a bundle's own rules.
+func (k *cluster) rawFacts() map[string]any {
+	critical := map[string]any{}
+	nodes := map[string]any{}
+	alarms := []any{}
 	for _, pod := range slices.Sorted(maps.Keys(k.answers)) {
-		if reported := k.answers[pod].Value; reported != nil {
-			nodes[pod] = reported.name
-			if self := reported.self(); self.MemAlarm || self.DiskAlarm {
-				alarms = append(alarms, pod)
-			}
-			if reported.critical != nil {
-				critical[pod] = *reported.critical
-			}
+		reported := k.answers[pod].Value
+		if reported == nil {
+			continue
+		}
+		nodes[pod] = reported.name
+		self := reported.ownEntry()
+		if self.MemAlarm || self.DiskAlarm {
+			alarms = append(alarms, pod)
+		}
+		if reported.critical != nil {
+			critical[pod] = *reported.critical
 		}
 	}
-	apart := ask.List(slices.Sorted(maps.Keys(k.apart)))
-	return map[string]any{"critical": critical, "nodes": nodes, "alarms": alarms, "filling": k.filling(), "streams": k.streams(), "apart": apart}
+	apart := ask.List(slices.Sorted(maps.Keys(k.foreign)))
+	return map[string]any{
+		"critical": critical, "nodes": nodes, "alarms": alarms, "filling": k.podsCatchingUp(), "streams": k.countStreams(), "apart": apart,
+	}
 }
 
-// streams counts by pod the streams of which it has a copy.
-func (k *cluster) streams() map[string]any {
+// countStreams returns, by pod, how many streams have a copy there.
+func (k *cluster) countStreams() map[string]any {
 	found := map[string]any{}
 	for _, q := range k.queues {
 		if q.Type == stream {
 			for _, name := range q.Members {
-				n, _ := found[k.pod(name)].(float64)
-				found[k.pod(name)] = n + 1
+				n, _ := found[k.podOrNodeName(name)].(float64)
+				found[k.podOrNodeName(name)] = n + 1
 			}
 		}
 	}

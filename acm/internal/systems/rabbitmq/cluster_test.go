@@ -22,10 +22,10 @@ func name(i int) string { return fmt.Sprintf("rabbit@mq-%d.mq.default.svc", i) }
 func pod(i int) string { return fmt.Sprintf("mq-%d", i) }
 
 // view is how a node sees all three; those named do not run.
-func view(down ...int) []listed {
-	var all []listed
+func view(down ...int) []listedNode {
+	var all []listedNode
 	for i := range 3 {
-		all = append(all, listed{Name: name(i), Running: true})
+		all = append(all, listedNode{Name: name(i), Running: true})
 	}
 	for _, i := range down {
 		all[i].Running = false
@@ -35,14 +35,14 @@ func view(down ...int) []listed {
 
 const steady = 120
 
-func reported(i int, critical bool, sees []listed) ask.Answer[node] {
-	return ask.Answer[node]{Value: &node{name: name(i), sees: sees, critical: &critical, entries: &entries{of: map[string]float64{"//orders": steady}}}}
+func reported(i int, critical bool, sees []listedNode) ask.Answer[node] {
+	return ask.Answer[node]{Value: &node{name: name(i), clusterNodes: sees, critical: &critical, indexes: &logIndexes{byQueue: map[string]float64{"//orders": steady}}}}
 }
 
 // wiped came back without its data.
 func wiped(i int) ask.Answer[node] {
 	a := reported(i, false, view())
-	a.Value.entries = &entries{unnamed: []float64{0}}
+	a.Value.indexes = &logIndexes{unnamed: []float64{0}}
 	return a
 }
 
@@ -58,22 +58,22 @@ func quorum(leader int, online ...int) queue {
 }
 
 func factsOf(queues []queue, answers ...ask.Answer[node]) *facts.Facts {
-	return clusterOf(queues, answers...).facts()
+	return clusterOf(queues, answers...).buildFacts()
 }
 
 func clusterOf(queues []queue, answers ...ask.Answer[node]) *cluster {
-	k := &cluster{answers: map[string]ask.Answer[node]{}, queues: queues, apart: map[string]bool{}, goalless: map[string]string{}}
+	k := &cluster{answers: map[string]ask.Answer[node]{}, queues: queues, foreign: map[string]bool{}, whyNoGoal: map[string]string{}}
 	if queues == nil {
-		k.failure = errors.New("no answer within 1s")
+		k.queuesErr = errors.New("no answer within 1s")
 	}
 	for i, a := range answers {
 		k.answers[pod(i)] = a
 	}
-	k.match(map[string]string{}, collecttest.PodsOf(k.answers))
-	if err := k.part(); err != nil {
-		k.queues, k.failure = nil, err
+	k.matchPods(map[string]string{}, collecttest.PodsOf(k.answers))
+	if err := k.findForeignNodes(); err != nil {
+		k.queues, k.queuesErr = nil, err
 	}
-	k.required = (&progress{}).required(k.answers, time.Now())
+	k.required = (&progress{}).requiredIndexes(k.answers, time.Now())
 	return k
 }
 
@@ -109,8 +109,8 @@ func TestANodeThatLostItsDataHasNoCopyThoughItsQueuesAreOnline(t *testing.T) {
 
 func TestANodeThatDoesNotTellHowFarItsQueuesAreIsNotKnownToBeCaughtUp(t *testing.T) {
 	silent, fresh := reported(1, false, view()), reported(2, false, view())
-	silent.Value.entries, silent.Value.failure = nil, errors.New("nothing listens")
-	fresh.Value.entries = &entries{}
+	silent.Value.indexes, silent.Value.indexesErr = nil, errors.New("nothing listens")
+	fresh.Value.indexes = &logIndexes{}
 	f := factsOf([]queue{quorum(0, 0, 1, 2)}, reported(0, false, view()), silent, fresh)
 	require.True(t, *f.Members[pod(0)].CaughtUp)
 	require.Nil(t, f.Members[pod(1)].CaughtUp)
@@ -126,9 +126,9 @@ func TestOneEmptyCopyThatIsNotNamedMayBeAnyOfThem(t *testing.T) {
 	mail.Name = "mail"
 	queues, back := []queue{quorum(0, 0, 1, 2), mail}, wiped(2)
 	whole := reported(0, false, view())
-	whole.Value.entries.of["//mail"] = 9
+	whole.Value.indexes.byQueue["//mail"] = 9
 	caughtUp := func(unnamed ...float64) *bool {
-		back.Value.entries.unnamed = unnamed
+		back.Value.indexes.unnamed = unnamed
 		return factsOf(queues, whole, reported(1, false, view()), back).Members[pod(2)].CaughtUp
 	}
 	require.Equal(t, new(false), caughtUp(steady, 0))
@@ -141,16 +141,16 @@ func TestACopyIsBehindWhileItLacksWhatAnotherHadAWhileAgo(t *testing.T) {
 	began := time.Now()
 	told := func(after time.Duration, far, near float64) float64 {
 		answers := map[string]ask.Answer[node]{pod(0): reported(0, false, view()), pod(1): reported(1, false, view()), pod(2): refused}
-		answers[pod(0)].Value.entries.of["//orders"], answers[pod(1)].Value.entries.of["//orders"] = far, near
-		return p.required(answers, began.Add(after))["//orders"]
+		answers[pod(0)].Value.indexes.byQueue["//orders"], answers[pod(1)].Value.indexes.byQueue["//orders"] = far, near
+		return p.requiredIndexes(answers, began.Add(after))["//orders"]
 	}
 	require.EqualValues(t, 900, told(0, 900, 0), "before anything is known of the past, nobody may lack what another has")
-	require.EqualValues(t, 1000, told(settled-1, 1000, 5))
-	require.EqualValues(t, 900, told(settled, 1100, 0))
-	require.EqualValues(t, 900, told(2*settled-1, 2000, 1000))
-	require.EqualValues(t, 1100, told(2*settled, 2100, 1000))
-	require.EqualValues(t, 7, told(2*settled+1, 7, 7), "a queue that was deleted and made again begins anew")
-	require.EqualValues(t, 0, told(2*settled+2, 0, 0), "nobody has more than the others yet")
+	require.EqualValues(t, 1000, told(catchUpGrace-1, 1000, 5))
+	require.EqualValues(t, 900, told(catchUpGrace, 1100, 0))
+	require.EqualValues(t, 900, told(2*catchUpGrace-1, 2000, 1000))
+	require.EqualValues(t, 1100, told(2*catchUpGrace, 2100, 1000))
+	require.EqualValues(t, 7, told(2*catchUpGrace+1, 7, 7), "a queue that was deleted and made again begins anew")
+	require.EqualValues(t, 0, told(2*catchUpGrace+2, 0, 0), "nobody has more than the others yet")
 }
 
 func TestEntriesAreReadByTheNamesOfAllVersions(t *testing.T) {
@@ -174,11 +174,11 @@ rabbitmq_detailed_raft_last_written_index 5
 rabbitmq_detailed_raft_snapshot_index{queue="say \"b\"",vhost="a"} 90
 `,
 	} {
-		found, err := entriesIn([]byte(text))
+		found, err := parseLogIndexes([]byte(text))
 		require.NoError(t, err)
-		require.Equal(t, &entries{of: map[string]float64{"//orders": 17, `a/say "b"`: 90}, unnamed: []float64{0, 5}}, found)
+		require.Equal(t, &logIndexes{byQueue: map[string]float64{"//orders": 17, `a/say "b"`: 90}, unnamed: []float64{0, 5}}, found)
 	}
-	_, err := entriesIn([]byte("<html>"))
+	_, err := parseLogIndexes([]byte("<html>"))
 	require.ErrorContains(t, err, "not known how far")
 }
 
@@ -215,7 +215,7 @@ func TestAQueueIsWhereItsCopiesAre(t *testing.T) {
 }
 
 func TestANodeThatNobodyForgotIsDown(t *testing.T) {
-	sees := append(view(), listed{Name: "rabbit@mq-3.mq.default.svc"})
+	sees := append(view(), listedNode{Name: "rabbit@mq-3.mq.default.svc"})
 	f := factsOf([]queue{}, reported(0, false, sees), reported(1, false, sees), reported(2, false, sees))
 	require.Len(t, f.Members, 4)
 	require.False(t, *f.Members["rabbit@mq-3.mq.default.svc"].Healthy)
@@ -249,9 +249,9 @@ func TestWhetherANodeIsCriticalIsWhatItSaysAndNotWhetherItSucceeds(t *testing.T)
 			}))
 			defer server.Close()
 			address := server.Listener.Addr().String()
-			n, err := api{Client: web.New(credentials.Folder{}, "default")}.node(t.Context(), address, address)
+			n, err := api{Client: web.New(credentials.Folder{}, "default")}.queryNode(t.Context(), address, address)
 			require.NoError(t, err)
-			require.True(t, n.well())
+			require.True(t, n.isHealthy())
 			require.Equal(t, c.want, n.critical)
 		})
 	}
@@ -264,7 +264,7 @@ func TestWhoIsNotLetInIsToldWhatIsMissing(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	_, err := api{Client: web.New(credentials.Folder{}, "default")}.node(t.Context(), server.Listener.Addr().String(), server.Listener.Addr().String())
+	_, err := api{Client: web.New(credentials.Folder{}, "default")}.queryNode(t.Context(), server.Listener.Addr().String(), server.Listener.Addr().String())
 	require.ErrorContains(t, err, "refuses user guest; it needs the tag monitoring: answers 401")
 }
 

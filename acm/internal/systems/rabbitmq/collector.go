@@ -33,9 +33,8 @@ type Collector struct {
 	progress progress
 }
 
-// Kind makes collectors. The user that asks, with the tag "monitoring" (keys username and password), and the
-// certificates (ca.crt, tls.crt, tls.key) are in the folder <dir>/<namespace>/<application>; an empty dir means
-// RabbitMQ's own guest.
+// Kind returns the constructor of collectors. The login (keys username and password; the user needs the tag "monitoring") and the
+// certificates (ca.crt, tls.crt, tls.key) are in the folder <dir>/<namespace>/<application>. With an empty dir, the user is guest.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		secrets := collectorapi.Credentials(dir, a, settings)
@@ -43,41 +42,43 @@ func Kind(dir string) collectorapi.Kind {
 	}
 }
 
-// Collect asks every pod that Kubernetes runs how it and the others are, in parallel, and then one of those that
-// answered for the queues, which each of them knows. It never fails as a whole: who does not answer is unknown.
+// Collect queries every running pod in parallel. It then reads the queues from one node that has answered, since each knows all.
+// It never fails as a whole: a node that does not answer is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*node, error) {
-		return c.api.node(ctx, ask.Address(p, portAnnotation, c.port), ask.Address(p, metricsAnnotation, metricsPort))
+		return c.api.queryNode(ctx, ask.Address(p, portAnnotation, c.port), ask.Address(p, metricsAnnotation, metricsPort))
 	})
-	k := &cluster{answers: answers, apart: map[string]bool{}, goalless: map[string]string{}, failure: errors.New("no node answers")}
-	k.match(c.known, s.Pods())
-	k.required = c.progress.required(answers, now)
-	err := k.part()
-	k.remember(c.mixed, err != nil || len(k.apart) > 0)
+	k := &cluster{answers: answers, foreign: map[string]bool{}, whyNoGoal: map[string]string{}, queuesErr: errors.New("no node answers")}
+	k.matchPods(c.known, s.Pods())
+	k.required = c.progress.requiredIndexes(answers, now)
+	err := k.findForeignNodes()
+	k.updateMixed(c.mixed, err != nil || len(k.foreign) > 0)
 	if err != nil {
-		k.failure = err
-		return k.facts(), nil
+		k.queuesErr = err
+		return k.buildFacts(), nil
 	}
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {
-		if answers[pod].Value != nil && !k.apart[pod] {
-			c.list(ctx, k, ask.Address(s.Pods().Get(pod), portAnnotation, c.port))
+		if answers[pod].Value != nil && !k.foreign[pod] {
+			c.loadQueues(ctx, k, ask.Address(s.Pods().Get(pod), portAnnotation, c.port))
 			break
 		}
 	}
-	return k.facts(), nil
+	return k.buildFacts(), nil
 }
 
-// list asks the node at the address for the queues, and how far they are where the nodes do not tell.
-func (c *Collector) list(ctx context.Context, k *cluster, address string) {
+// loadQueues reads the queues into k from the node at the address. It also reads their commit indexes where the metrics are not enough.
+func (c *Collector) loadQueues(ctx context.Context, k *cluster, address string) {
 	listing, cancel := context.WithTimeout(ctx, ask.TimeLimit(ctx, ask.Timeout))
 	defer cancel()
-	if k.queues, k.failure = c.api.queues(listing, address); k.failure != nil {
-		k.queues, k.failure = nil, errors.New(bound.Reason(k.failure))
+	k.queues, k.queuesErr = c.api.listQueues(listing, address)
+	if k.queuesErr != nil {
+		k.queues = nil
+		k.queuesErr = errors.New(bound.Reason(k.queuesErr))
 		return
 	}
 	comparing, cancel := context.WithTimeout(ctx, ask.TimeLimit(ctx, ask.Timeout))
 	defer cancel()
-	c.progress.compare(k, func(q queue) (float64, error) { return c.api.committed(comparing, address, q) })
+	c.progress.applyCommitGoals(k, func(q queue) (float64, error) { return c.api.commitIndex(comparing, address, q) })
 }
 
 // Close frees the connections.

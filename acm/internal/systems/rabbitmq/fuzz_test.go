@@ -23,8 +23,8 @@ func FuzzQueue(f *testing.F) {
 func FuzzEntries(f *testing.F) {
 	f.Add("a_last_written_index{vhost=\"/\",queue=\"q\"} 5\na_last_written_index 0\na_snapshot_index NaN\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		if found, err := entriesIn([]byte(text)); err == nil {
-			require.LessOrEqual(t, len(found.of)+len(found.unnamed), strings.Count(text, "\n"))
+		if found, err := parseLogIndexes([]byte(text)); err == nil {
+			require.LessOrEqual(t, len(found.byQueue)+len(found.unnamed), strings.Count(text, "\n"))
 		}
 	})
 }

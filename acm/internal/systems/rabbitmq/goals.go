@@ -13,22 +13,23 @@ type goal struct {
 	reached bool
 }
 
-// compare sets the required entry for queues whose metrics name some copies and omit others. A named copy may be empty,
-// and the metrics offer nothing to compare it with. The commit index costs one request for each queue. So it is asked
-// for once, and again when a copy has lost entries.
-func (p *progress) compare(k *cluster, committed func(queue) (float64, error)) {
+// applyCommitGoals raises k.required to the commit index for queues whose metrics name some copies and omit others. A named copy may be
+// empty, and the metrics offer nothing to compare it with. The commit index costs one request for each queue. So it is read
+// once, and again when a copy has lost entries.
+func (p *progress) applyCommitGoals(k *cluster, committed func(queue) (float64, error)) {
 	goals := map[string]goal{}
 	for _, q := range k.queues {
-		least, mixed := k.named(q)
+		least, mixed := k.lowestNamedIndex(q)
 		if !mixed {
 			continue
 		}
-		key := q.key()
+		key := q.fullName()
 		g, known := p.goals[key]
-		if !known || g.reached && least < g.entry {
+		lostEntries := g.reached && least < g.entry
+		if !known || lostEntries {
 			entry, err := committed(q)
 			if err != nil {
-				k.goalless[key] = fmt.Sprintf("not known yet how far copies of %s must be: %v", key, err)
+				k.whyNoGoal[key] = fmt.Sprintf("not known yet how far copies of %s must be: %v", key, err)
 				continue
 			}
 			g = goal{entry: entry}
@@ -40,16 +41,17 @@ func (p *progress) compare(k *cluster, committed func(queue) (float64, error)) {
 	p.goals = goals
 }
 
-// named is the least entry of the queue's copies that began with RabbitMQ 4.2 or later, and whether there are older
-// ones beside them.
-func (k *cluster) named(q queue) (least float64, mixed bool) {
-	least, omitted := math.Inf(1), false
+// lowestNamedIndex returns the lowest log index of the queue's copies that were created by RabbitMQ 4.2 or later. mixed is true if
+// there are both such copies and older ones.
+func (k *cluster) lowestNamedIndex(q queue) (least float64, mixed bool) {
+	least = math.Inf(1)
+	omitted := false
 	for _, name := range q.Online {
 		reported := k.answers[k.podOf[name]].Value
-		if q.Type != quorumQueue || reported == nil || reported.entries == nil || !reported.omits {
+		if q.Type != quorumQueue || reported == nil || reported.indexes == nil || !reported.omitsOldCopies {
 			continue
 		}
-		if n, told := reported.entries.of[q.key()]; told {
+		if n, named := reported.indexes.byQueue[q.fullName()]; named {
 			least = min(least, n)
 		} else {
 			omitted = true
@@ -58,22 +60,22 @@ func (k *cluster) named(q queue) (least float64, mixed bool) {
 	return least, omitted && !math.IsInf(least, 1)
 }
 
-// committed asks the node at the address for the last entry of a quorum queue that a majority has.
-func (a api) committed(ctx context.Context, address string, q queue) (float64, error) {
+// commitIndex reads from the node at the address the last entry of a quorum queue that a majority has.
+func (a api) commitIndex(ctx context.Context, address string, q queue) (float64, error) {
 	var copies []struct {
 		Entry any `json:"Commit Index"` // a text where the node does not answer
 	}
-	if err := a.get(ctx, address, "queues/quorum/"+url.PathEscape(q.Vhost)+"/"+url.PathEscape(q.Name)+"/status", &copies); err != nil {
+	if err := a.getJSON(ctx, address, "queues/quorum/"+url.PathEscape(q.Vhost)+"/"+url.PathEscape(q.Name)+"/status", &copies); err != nil {
 		return 0, err
 	}
 	last := -1.0
 	for _, c := range copies {
-		if n, told := c.Entry.(float64); told {
+		if n, isNumber := c.Entry.(float64); isNumber {
 			last = max(last, n)
 		}
 	}
 	if last < 0 {
-		return 0, fmt.Errorf("no copy of queue %s answers", q.key())
+		return 0, fmt.Errorf("no copy of queue %s answers", q.fullName())
 	}
 	return last, nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // inAll and inAny are lists of nodes that RabbitMQ may send twice under one key: the current list, and one up to ten
-// seconds old. Nothing tells which is which. A copy is in sync if both lists have it. A copy may exist if either list
+// seconds old. They cannot be distinguished. A copy is in sync if both lists have it. A copy may exist if either list
 // has it.
 type (
 	inAll []string
@@ -52,13 +52,13 @@ func (n *inAny) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// queue is one as any node sees it. Leader is null while one is elected.
+// queue is an entry of /api/queues. Leader is null during an election.
 type queue struct {
 	Vhost   string `json:"vhost"`
 	Name    string `json:"name"`
 	Type    string `json:"type"`
 	Durable bool   `json:"durable"`
-	// Exclusive ones go with the connection that made them: nobody's data is lost with them. Those of MQTT subscribers
+	// An Exclusive queue is deleted with the connection that created it, so it holds no data to protect. Those of MQTT subscribers
 	// with QoS 0 are durable, too.
 	Exclusive bool   `json:"exclusive"`
 	Node      string `json:"node"`
@@ -70,23 +70,22 @@ type queue struct {
 	Synchronized inAll `json:"synchronised_slave_nodes"` //nolint:misspell // as RabbitMQ spells it
 }
 
-// key names the queue among all.
-func (q queue) key() string { return q.Vhost + "/" + q.Name }
+// fullName returns VHOST/NAME, which is unique.
+func (q queue) fullName() string { return q.Vhost + "/" + q.Name }
 
-// lasts says whether the queue outlives its node and its connection.
-func (q queue) lasts() bool { return q.Durable && !q.Exclusive }
+// isPersistent reports whether the queue outlives its node and its connection.
+func (q queue) isPersistent() bool { return q.Durable && !q.Exclusive }
 
-// anywhere says whether no node is named that has the queue. So it is with a stream in its first seconds, and before
+// hasUnknownMembers reports whether the queue is listed without the nodes that have it. That happens in a stream's first seconds, and before
 // 3.13 without management statistics.
-func (q queue) anywhere() bool { return q.Type != classic && len(q.Members) == 0 }
+func (q queue) hasUnknownMembers() bool { return q.Type != classic && len(q.Members) == 0 }
 
-// queues asks the node at the address for all that last. An error says why not all are known.
+// listQueues reads all persistent queues from the node at the address. It fails if some are hidden from the user.
 //
-// RabbitMQ leaves out of its lists, without a word, what is in virtual hosts that the user has no rights on, unless it
-// is an administrator; but a user who monitors is told the names of all (rabbit_mgmt_util:filter_vhost and
-// list_visible_vhosts). Each has exchanges that nobody can delete, so one without any in the list is hidden, with its
-// queues.
-func (a api) queues(ctx context.Context, address string) ([]queue, error) {
+// RabbitMQ silently omits what is in virtual hosts that the user has no rights on, unless the user is an administrator. But it lists the
+// names of all virtual hosts for a user with the tag monitoring (rabbit_mgmt_util:filter_vhost and list_visible_vhosts). Each virtual host
+// has exchanges that cannot be deleted. So one without any listed exchange is hidden, with its queues.
+func (a api) listQueues(ctx context.Context, address string) ([]queue, error) {
 	const mirrors = "slave_nodes,synchronised_slave_nodes" //nolint:misspell // as RabbitMQ spells it
 	found := []queue{}
 	var hosts []struct {
@@ -96,14 +95,14 @@ func (a api) queues(ctx context.Context, address string) ([]queue, error) {
 		Vhost string `json:"vhost"`
 	}
 	var asked recovery.Group
-	var failed [3]error
+	var queuesErr, hostsErr, exchangesErr error
 	asked.Go(func() {
-		failed[0] = a.get(ctx, address, "queues?columns=vhost,name,type,durable,exclusive,node,leader,members,online,"+mirrors, &found)
+		queuesErr = a.getJSON(ctx, address, "queues?columns=vhost,name,type,durable,exclusive,node,leader,members,online,"+mirrors, &found)
 	})
-	asked.Go(func() { failed[1] = a.get(ctx, address, "vhosts?columns=name", &hosts) })
-	asked.Go(func() { failed[2] = a.get(ctx, address, "exchanges?columns=vhost", &exchanges) })
+	asked.Go(func() { hostsErr = a.getJSON(ctx, address, "vhosts?columns=name", &hosts) })
+	asked.Go(func() { exchangesErr = a.getJSON(ctx, address, "exchanges?columns=vhost", &exchanges) })
 	asked.Wait()
-	if err := cmp.Or(failed[:]...); err != nil {
+	if err := cmp.Or(queuesErr, hostsErr, exchangesErr); err != nil {
 		return nil, err
 	}
 	seen := map[string]bool{}
@@ -116,12 +115,12 @@ func (a api) queues(ctx context.Context, address string) ([]queue, error) {
 			return nil, fmt.Errorf("queues of virtual host %s are hidden from the user; "+by, h.Name, h.Name)
 		}
 	}
-	found = slices.DeleteFunc(found, func(q queue) bool { return !q.lasts() })
+	found = slices.DeleteFunc(found, func(q queue) bool { return !q.isPersistent() })
 	for i, q := range found {
 		if err := bound.Names(q.Vhost, q.Name, q.Node, q.Leader); err != nil {
 			return nil, err
 		}
-		if q.Type == stream { // before 3.13 only the node tells who leads
+		if q.Type == stream { // before 3.13 a stream's leader is only in the field node
 			found[i].Leader = cmp.Or(q.Leader, q.Node)
 		}
 	}

@@ -24,7 +24,7 @@ func queuesOf(t *testing.T, queues, hosts, exchanges string) ([]queue, error) {
 	replies := map[string]string{"/api/queues": queues, "/api/vhosts": hosts, "/api/exchanges": exchanges}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, replies[r.URL.Path]) }))
 	defer server.Close()
-	return api{Client: web.New(credentials.Folder{}, "default")}.queues(t.Context(), server.Listener.Addr().String())
+	return api{Client: web.New(credentials.Folder{}, "default")}.listQueues(t.Context(), server.Listener.Addr().String())
 }
 
 // What RabbitMQ 3.10.8 answers a user with the tag monitoring, and no rights on the virtual host "tenant": 200, and a list without its queues.
@@ -81,7 +81,7 @@ func TestAQueueThatIsListedTwiceIsWhereBothListsHaveIt(t *testing.T) {
 // since42 is a node of which metrics name no copy that is older than RabbitMQ 4.2, but those that are given.
 func since42(i int, named map[string]float64) ask.Answer[node] {
 	a := reported(i, false, view())
-	a.Value.omits, a.Value.entries = true, &entries{of: named}
+	a.Value.omitsOldCopies, a.Value.indexes = true, &logIndexes{byQueue: named}
 	return a
 }
 
@@ -91,7 +91,7 @@ func TestCopiesThatMetricsOmitHaveKeptTheirData(t *testing.T) {
 		require.Equal(t, new(true), m.CaughtUp, pod)
 	}
 	for version, omits := range map[string]bool{"3.13.7": false, "4.1.8": false, "4.2.0": true, "4.10.0-rc.1": true, "5.0.0": true, "": false} {
-		require.Equal(t, omits, omitsOld(version), version)
+		require.Equal(t, omits, versionOmitsOldCopies(version), version)
 	}
 }
 
@@ -100,11 +100,11 @@ func TestACopyThatBeganAnewBesideOldOnesIsBehindUntilItHasWhatTheyHad(t *testing
 	asked := 0
 	caughtUp := func(entry, committed float64, err error) *bool {
 		k := clusterOf([]queue{quorum(0, 0, 1, 2)}, since42(0, nil), since42(1, nil), since42(2, map[string]float64{"//orders": entry}))
-		p.compare(k, func(queue) (float64, error) {
+		p.applyCommitGoals(k, func(queue) (float64, error) {
 			asked++
 			return committed, err
 		})
-		f := k.facts()
+		f := k.buildFacts()
 		require.Equal(t, new(true), f.Members[pod(0)].CaughtUp)
 		return f.Members[pod(2)].CaughtUp
 	}
@@ -128,7 +128,7 @@ func TestHowFarAQueueIsTheFurthestCopyTells(t *testing.T) {
 	}))
 	defer server.Close()
 	last := func() (float64, error) {
-		return api{Client: web.New(credentials.Folder{}, "default")}.committed(t.Context(), server.Listener.Addr().String(), queue{Vhost: "/", Name: "a/b"})
+		return api{Client: web.New(credentials.Folder{}, "default")}.commitIndex(t.Context(), server.Listener.Addr().String(), queue{Vhost: "/", Name: "a/b"})
 	}
 	entry, err := last()
 	require.NoError(t, err)

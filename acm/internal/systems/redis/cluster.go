@@ -11,64 +11,72 @@ import (
 	"assent.dev/assent/acm/internal/systems/redis/client"
 )
 
-// cluster is what all answers together say.
+// cluster combines the answers of one collection from a Redis Cluster.
 type cluster struct {
 	// targets by pod, sorted.
 	targets []*node
 	byPod   map[string]*node
-	// podOf finds the pod of a node by its ID.
+	// podOf has the pod of each node ID.
 	podOf map[string]string
-	// known is the ID of each pod's node, as far as anybody has ever told.
+	// known has the last reported node ID of each pod.
 	known map[string]string
-	// view is the one that is believed; nil when there is none.
+	// view is the one on which a majority of the masters agrees; nil when there is none.
 	view *client.View
-	// several says that nodes of different clusters answer.
+	// several is true if nodes of different clusters answer.
 	several bool
 }
 
-// disagreement is why no view is believed.
+// disagreement is the reason for unknown facts while there is no agreed view.
 const disagreement = "no majority of the masters answers and agrees on who has which slots"
 
+// newCluster combines the answers, and picks the view of a majority of the masters. Of several such views it picks the newest.
 func newCluster(targets []*node, known map[string]string) *cluster {
 	g := &cluster{targets: targets, byPod: map[string]*node{}, known: known}
 	votes := map[string]int{}
 	for _, t := range targets {
 		g.byPod[t.pod] = t
-		if v := t.view(); v != nil && v.Self.Serves() {
-			votes[layout(v)]++
+		v := t.clusterView()
+		if v != nil && v.Self.IsMasterWithSlots() {
+			votes[slotLayout(v)]++
 		}
 	}
-	g.podOf = match.ByAnswer(known, g.byPod, (*node).id)
+	g.podOf = match.ByAnswer(known, g.byPod, (*node).nodeID)
 	var agreed []*client.View
 	for _, t := range targets {
-		if v := t.view(); v != nil && votes[layout(v)] > len(v.Masters())/2 {
-			agreed = append(agreed, v)
-			if g.view == nil || newest(v) > newest(g.view) {
-				g.view = v
-			}
+		v := t.clusterView()
+		if v == nil || votes[slotLayout(v)] <= len(v.Masters())/2 {
+			continue
+		}
+		agreed = append(agreed, v)
+		if g.view == nil || highestEpoch(v) > highestEpoch(g.view) {
+			g.view = v
 		}
 	}
 	// Epochs of different clusters cannot be compared. And in one cluster's view, the other cluster's nodes have no
 	// data.
-	g.several = slices.ContainsFunc(agreed, func(v *client.View) bool { return v.Node(g.view.Self.ID) == nil && g.view.Node(v.Self.ID) == nil }) ||
-		slices.ContainsFunc(targets, g.foreign)
+	isUnrelated := func(v *client.View) bool { return v.Node(g.view.Self.ID) == nil && g.view.Node(v.Self.ID) == nil }
+	g.several = slices.ContainsFunc(agreed, isUnrelated) || slices.ContainsFunc(targets, g.isOfOtherCluster)
 	if g.several {
 		g.view = nil
 	}
 	return g
 }
 
-// foreign says whether the pod's node is of another cluster than the view, even one whose masters have no majority
+// isOfOtherCluster reports whether the pod's node is of another cluster than the view, even one whose masters have no majority
 // among the pods. A cluster has no ID, but a node keeps its own for good (the cluster specification, "Cluster node
 // attributes"). So two clusters have slots each, and no node in common.
-func (g *cluster) foreign(t *node) bool {
-	v := t.view()
-	return g.view != nil && v != nil && slices.ContainsFunc(v.Nodes, (*client.Node).Serves) &&
-		!slices.ContainsFunc(v.Nodes, func(n *client.Node) bool { return g.view.Node(n.ID) != nil })
+func (g *cluster) isOfOtherCluster(t *node) bool {
+	v := t.clusterView()
+	if g.view == nil || v == nil {
+		return false
+	}
+	hasSlots := slices.ContainsFunc(v.Nodes, (*client.Node).IsMasterWithSlots)
+	isInView := func(n *client.Node) bool { return g.view.Node(n.ID) != nil }
+	return hasSlots && !slices.ContainsFunc(v.Nodes, isInView)
 }
 
-// layout says who has which slots, so that views can be compared.
-func layout(v *client.View) string {
+// slotLayout returns which master has which slots, as a string by which views can be compared.
+func slotLayout(v *client.View) string {
 	var text strings.Builder
 	for _, m := range v.Masters() {
 		fmt.Fprintln(&text, m.ID, m.Slots)
@@ -76,8 +84,8 @@ func layout(v *client.View) string {
 	return text.String()
 }
 
-// newest is the epoch in which a master got slots last.
-func newest(v *client.View) int64 {
+// highestEpoch returns the last epoch in which a master of the view got slots.
+func highestEpoch(v *client.View) int64 {
 	var epoch int64
 	for _, m := range v.Masters() {
 		epoch = max(epoch, m.Epoch)
@@ -85,59 +93,65 @@ func newest(v *client.View) int64 {
 	return epoch
 }
 
-// leader is the pod of a master that answers and that the others have not given up; nil when there is none.
-func (g *cluster) leader(master string) *node {
+// liveMaster returns the pod of the master with the ID. It returns nil unless that node answers as a master with slots, has loaded its data,
+// and no master has marked it as failed.
+func (g *cluster) liveMaster(master string) *node {
 	t := g.byPod[g.podOf[master]]
-	if t == nil || t.view() == nil || !t.view().Self.Serves() || t.Value.Loading {
+	if t == nil || t.clusterView() == nil {
+		return nil
+	}
+	if !t.clusterView().Self.IsMasterWithSlots() || t.Value.Loading {
 		return nil
 	}
 	for _, other := range g.targets {
-		if v := other.view(); v != nil && v.Self.Serves() {
-			if n := v.Node(master); n != nil && n.Is("fail") {
-				return nil
-			}
+		v := other.clusterView()
+		if v == nil || !v.Self.IsMasterWithSlots() {
+			continue
+		}
+		if n := v.Node(master); n != nil && n.HasFlag("fail") {
+			return nil
 		}
 	}
 	return t
 }
 
-// agrees says that the pod's node sees the slots as is believed.
-func (g *cluster) agrees(t *node) bool {
-	return t.view() != nil && g.view != nil && layout(t.view()) == layout(g.view)
+// agreesWithView reports whether the pod's node has the same slot layout as the agreed view.
+func (g *cluster) agreesWithView(t *node) bool {
+	return t.clusterView() != nil && g.view != nil && slotLayout(t.clusterView()) == slotLayout(g.view)
 }
 
-// follows returns the ID of the master whose data the pod has; for a master its own ID. It is empty when there is none,
+// masterOf returns the ID of the master whose data the pod has; for a master its own ID. It is empty when there is none,
 // or it is unknown.
-func (g *cluster) follows(t *node) string {
+func (g *cluster) masterOf(t *node) string {
 	n := g.view.Node(g.known[t.pod])
-	if g.agrees(t) {
-		n = t.view().Self
+	if g.agreesWithView(t) {
+		n = t.clusterView().Self
 	}
 	switch {
 	case n == nil:
 		return ""
-	case n.Serves():
+	case n.IsMasterWithSlots():
 		return n.ID
 	}
 	return n.Master
 }
 
-// member is the row of one pod.
-func (g *cluster) member(t *node) *facts.Member {
+// buildMember returns the row of one pod.
+func (g *cluster) buildMember(t *node) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
-	g.vote(m, t)
+	g.setVoter(m, t)
 	if t.Value == nil {
 		t.Unanswered(m, "role", "lag")
 		return m
 	}
 	m.Healthy = new(true)
 	setLoadAndDisk(m, t.Value.Server)
-	g.describe(m, t)
+	g.setRoleAndLag(m, t)
 	return m
 }
 
-// vote settles whether the pod's node is one of those that decide who takes over.
-func (g *cluster) vote(m *facts.Member, t *node) {
+// setVoter sets whether the pod's node votes in failovers, which masters with slots do.
+func (g *cluster) setVoter(m *facts.Member, t *node) {
 	if g.view == nil {
 		m.Unknown["voter"] = disagreement
 		return
@@ -147,31 +161,35 @@ func (g *cluster) vote(m *facts.Member, t *node) {
 		m.Unknown["voter"] = "not known which node the pod has"
 		return
 	}
-	m.Voter = new(n != nil && n.Serves())
+	m.Voter = new(n != nil && n.IsMasterWithSlots())
 }
 
-// describe tells of a server that answers.
-func (g *cluster) describe(m *facts.Member, t *node) {
-	v := t.view()
+// setRoleAndLag sets the role, lag and caught_up of a server that answers.
+func (g *cluster) setRoleAndLag(m *facts.Member, t *node) {
+	v := t.clusterView()
 	switch {
 	case v == nil:
 		m.SetUnknown(t.Value.Failure, "role", "caught_up", "lag", "shards")
-	case t.alone():
-		m.Role, m.CaughtUp = facts.RoleObserver, new(true)
+	case t.isAlone():
+		m.Role = facts.RoleObserver
+		m.CaughtUp = new(true)
 		m.Unknown["lag"] = "it knows no other node"
 	case g.view == nil:
 		m.SetUnknown(disagreement, "role", "caught_up", "lag")
-	case !g.agrees(t):
+	case !g.agreesWithView(t):
 		m.CaughtUp = new(false)
 		m.SetUnknown("it sees other masters of some slots than most masters do", "role", "lag")
-	case v.Self.Serves():
-		m.Role, m.CaughtUp, m.Lag = facts.RoleLeader, new(!t.Value.Loading), new(0.0)
+	case v.Self.IsMasterWithSlots():
+		m.Role = facts.RoleLeader
+		m.CaughtUp = new(!t.Value.Loading)
+		m.Lag = new(0.0)
 	case v.Self.Master == "":
-		m.Role, m.CaughtUp = facts.RoleObserver, new(false)
+		m.Role = facts.RoleObserver
+		m.CaughtUp = new(false)
 		m.Unknown["lag"] = "it has no slots and follows nobody"
 	default:
 		m.Role = facts.RoleFollower
-		if master := g.leader(v.Self.Master); master != nil {
+		if master := g.liveMaster(v.Self.Master); master != nil {
 			setLag(m, t.Value.Server, master.Value.Server)
 		} else {
 			m.SetUnknown(noMaster, "caught_up", "lag")
@@ -179,13 +197,13 @@ func (g *cluster) describe(m *facts.Member, t *node) {
 	}
 }
 
-// shards says which pods have which slots. A shard without a leader keeps its last state, less the pods that are gone.
+// buildShards returns a shard for each master with slots. A shard without a leader keeps its last state, less the pods that are gone.
 // So do all shards while the masters agree on no view.
-func (g *cluster) shards(last map[string]*facts.Shard) map[string]*facts.Shard {
+func (g *cluster) buildShards(last map[string]*facts.Shard) map[string]*facts.Shard {
 	now := map[string]*facts.Shard{}
 	if g.view == nil {
 		for id, s := range last {
-			now[id] = &facts.Shard{Replicas: g.there(s.Replicas), InSync: g.there(s.InSync), MinInSync: s.MinInSync}
+			now[id] = &facts.Shard{Replicas: g.existingPods(s.Replicas), InSync: g.existingPods(s.InSync), MinInSync: s.MinInSync}
 		}
 		if last == nil {
 			return nil
@@ -194,18 +212,20 @@ func (g *cluster) shards(last map[string]*facts.Shard) map[string]*facts.Shard {
 	}
 	for _, master := range g.view.Masters() {
 		id := slotsName(master.Slots)
-		now[id] = g.shard(master.ID, last[id])
+		now[id] = g.buildShard(master.ID, last[id])
 	}
 	return now
 }
 
-func (g *cluster) shard(master string, last *facts.Shard) *facts.Shard {
+// buildShard returns the shard of the master with the ID. last is the shard of the previous collection, and may be nil.
+func (g *cluster) buildShard(master string, last *facts.Shard) *facts.Shard {
 	s := &facts.Shard{Replicas: []string{}, InSync: []string{}, MinInSync: 1}
-	leader := g.leader(master)
+	leader := g.liveMaster(master)
 	for _, t := range g.targets {
-		// A master that died has no slots any more, and takes its copy along when it is back.
-		returns := last != nil && !g.agrees(t) && !t.alone() && g.follows(t) == "" && slices.Contains(last.Replicas, t.pod)
-		if g.follows(t) != master && !returns {
+		// A master that died has no slots any more, but still has its copy when it is back.
+		wasReplica := last != nil && slices.Contains(last.Replicas, t.pod)
+		mayReturn := wasReplica && !g.agreesWithView(t) && !t.isAlone() && g.masterOf(t) == ""
+		if g.masterOf(t) != master && !mayReturn {
 			continue
 		}
 		s.Replicas = append(s.Replicas, t.pod)
@@ -215,15 +235,17 @@ func (g *cluster) shard(master string, last *facts.Shard) *facts.Shard {
 	}
 	switch {
 	case leader != nil:
-		s.Leader, s.MinInSync = leader.pod, leader.Value.MinReplicas+1
+		s.Leader = leader.pod
+		s.MinInSync = leader.Value.MinReplicas + 1
 	case last != nil:
-		s.InSync, s.MinInSync = g.there(last.InSync), last.MinInSync
+		s.InSync = g.existingPods(last.InSync)
+		s.MinInSync = last.MinInSync
 	}
 	return s
 }
 
-// there are the pods that still exist.
-func (g *cluster) there(pods []string) []string {
+// existingPods returns those of the pods that still exist.
+func (g *cluster) existingPods(pods []string) []string {
 	return slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return g.byPod[pod] == nil })
 }
 
@@ -235,20 +257,24 @@ func slotsName(slots []string) string {
 	return fmt.Sprintf("%s and %d more", slots[0], len(slots)-1)
 }
 
-// irreplaceable says whether a master has copies in sync, and none would take over by itself. The flag nofailover
+// hasIrreplaceableMaster reports whether the shard has replicas in sync, and none would take over by itself. The flag nofailover
 // stands for cluster-replica-no-failover (the documentation of CLUSTER NODES).
-func (g *cluster) irreplaceable(s *facts.Shard) bool {
-	return s.Leader != "" && len(s.InSync) > 1 && !slices.ContainsFunc(s.InSync, func(pod string) bool {
-		v := g.byPod[pod].view()
-		return pod != s.Leader && v != nil && !v.Self.Is("nofailover")
-	})
+func (g *cluster) hasIrreplaceableMaster(s *facts.Shard) bool {
+	canTakeOver := func(pod string) bool {
+		v := g.byPod[pod].clusterView()
+		return pod != s.Leader && v != nil && !v.Self.HasFlag("nofailover")
+	}
+	return s.Leader != "" && len(s.InSync) > 1 && !slices.ContainsFunc(s.InSync, canTakeOver)
 }
 
-// raw is what a bundle's own rules may look at.
-func (g *cluster) raw(shards map[string]*facts.Shard) map[string]any {
-	notOK, moving, volatile, nodes := []any{}, []any{}, []any{}, map[string]any{}
+// rawFacts returns the facts for a bundle's own rules.
+func (g *cluster) rawFacts(shards map[string]*facts.Shard) map[string]any {
+	notOK := []any{}
+	moving := []any{}
+	volatile := []any{}
+	nodes := map[string]any{}
 	for _, t := range g.targets {
-		v := t.view()
+		v := t.clusterView()
 		if v == nil {
 			continue
 		}
@@ -261,12 +287,14 @@ func (g *cluster) raw(shards map[string]*facts.Shard) map[string]any {
 		if t.Value.Master && t.Value.Volatile {
 			volatile = append(volatile, t.pod)
 		}
-		nodes[t.pod] = describe(t.Value)
+		nodes[t.pod] = rawNodeFacts(t.Value)
 	}
-	copies, irreplaceable := map[string]any{}, []any{}
+	copies := map[string]any{}
+	irreplaceable := []any{}
 	for _, slots := range slices.Sorted(maps.Keys(shards)) {
 		s := shards[slots]
-		if copies[slots] = float64(len(s.InSync)); g.irreplaceable(s) {
+		copies[slots] = float64(len(s.InSync))
+		if g.hasIrreplaceableMaster(s) {
 			irreplaceable = append(irreplaceable, s.Leader)
 		}
 	}
@@ -275,7 +303,9 @@ func (g *cluster) raw(shards map[string]*facts.Shard) map[string]any {
 		raw["irreplaceable"] = irreplaceable
 	}
 	if len(nodes) > 0 {
-		raw["not_ok"], raw["moving"], raw["volatile"] = notOK, moving, volatile
+		raw["not_ok"] = notOK
+		raw["moving"] = moving
+		raw["volatile"] = volatile
 	}
 	if g.view == nil {
 		raw["disagree"] = disagreement
@@ -283,8 +313,8 @@ func (g *cluster) raw(shards map[string]*facts.Shard) map[string]any {
 	return raw
 }
 
-// describe is what a node says of itself.
-func describe(m *client.Member) map[string]any {
+// rawNodeFacts returns what a node reports about itself.
+func rawNodeFacts(m *client.Member) map[string]any {
 	state := "fail"
 	if m.View.OK {
 		state = "ok"
@@ -294,7 +324,8 @@ func describe(m *client.Member) map[string]any {
 		"cluster_state": state, "offset": m.Offset,
 	}
 	if m.View.Self.Master != "" {
-		self["master"], self["master_link_status"] = m.View.Self.Master, m.Info["master_link_status"]
+		self["master"] = m.View.Self.Master
+		self["master_link_status"] = m.Info["master_link_status"]
 	}
 	return self
 }

@@ -20,11 +20,11 @@ type clusterCollector struct {
 	// known remembers which node a pod had last.
 	known map[string]string
 	mixed match.Mixed
-	// shards are as they were last believed.
+	// shards are those of the last collection.
 	shards map[string]*facts.Shard
 }
 
-// ClusterKind makes collectors that find what the servers want to see beneath the directory: see client.Secrets.
+// ClusterKind returns the constructor of collectors for a Redis Cluster. The credentials are below dir: see client.Secrets.
 func ClusterKind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		return &clusterCollector{access: accessTo(dir, a, settings), known: map[string]string{}, mixed: match.Mixed{}}
@@ -37,25 +37,26 @@ type node struct {
 	ask.Answer[client.Member]
 }
 
-// Collect asks the server of every pod that Kubernetes runs, in parallel, and makes facts of the answers. It never
-// fails as a whole: who does not answer is unknown.
+// Collect queries the server of every running pod in parallel, and returns the facts. It never fails as a whole: a server that does not
+// answer is unknown.
 func (c *clusterCollector) Collect(ctx context.Context, s *facts.Snapshot, _ time.Time) (*facts.Facts, error) {
 	var targets []*node
 	for pod, answer := range askServers(ctx, c.access, s, client.AskMember) {
 		targets = append(targets, &node{pod, answer})
 	}
-	return c.facts(targets), nil
+	return c.buildFacts(targets), nil
 }
 
-// facts makes the normal form of the answers.
-func (c *clusterCollector) facts(targets []*node) *facts.Facts {
+// buildFacts converts the answers to facts.
+func (c *clusterCollector) buildFacts(targets []*node) *facts.Facts {
 	slices.SortFunc(targets, func(a, b *node) int { return cmp.Compare(a.pod, b.pod) })
 	g := newCluster(targets, c.known)
-	c.shards = g.shards(c.shards)
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Shards: c.shards, Raw: g.raw(c.shards)}
+	c.shards = g.buildShards(c.shards)
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Shards: c.shards, Raw: g.rawFacts(c.shards)}
 	answered := map[string]bool{}
 	for _, t := range targets {
-		f.Members[t.pod], answered[t.pod] = g.member(t), t.view() != nil
+		f.Members[t.pod] = g.buildMember(t)
+		answered[t.pod] = t.clusterView() != nil
 	}
 	c.mixed.Observe(answered, g.several)
 	for pod := range c.mixed {
@@ -68,24 +69,24 @@ func (c *clusterCollector) facts(targets []*node) *facts.Facts {
 	return f
 }
 
-// view is how the pod's node sees the cluster; nil when it does not tell.
-func (t *node) view() *client.View {
+// clusterView returns the node's view of the cluster, or nil if it has not reported one.
+func (t *node) clusterView() *client.View {
 	if t.Value == nil {
 		return nil
 	}
 	return t.Value.View
 }
 
-// id is empty when the node does not report it.
-func (t *node) id() string {
-	if v := t.view(); v != nil {
+// nodeID returns the node's ID, or "" if it has not reported one.
+func (t *node) nodeID() string {
+	if v := t.clusterView(); v != nil {
 		return v.Self.ID
 	}
 	return ""
 }
 
-// alone says that the pod's node is new, or was removed: it knows no other one and has no slots.
-func (t *node) alone() bool {
-	v := t.view()
+// isAlone reports whether the node knows no other node and has no slots. It is then new, or was removed.
+func (t *node) isAlone() bool {
+	v := t.clusterView()
 	return v != nil && len(v.Nodes) == 1 && len(v.Self.Slots) == 0
 }

@@ -82,7 +82,7 @@ func pods(indices ...int) []string {
 func raw(f *facts.Facts) map[string]any { return f.Raw.(map[string]any) }
 
 func TestAllIsWellInACluster(t *testing.T) {
-	f := newClusterCollector().facts(replies(t, "steady"))
+	f := newClusterCollector().buildFacts(replies(t, "steady"))
 	require.Equal(t, map[string]*facts.Shard{
 		first:  shard(0, 1, pods(0, 4), pods(0, 4)...),
 		second: shard(1, 1, pods(1, 5), pods(1, 5)...),
@@ -104,7 +104,7 @@ func TestAllIsWellInACluster(t *testing.T) {
 }
 
 func TestAReplicaThatReceivesAFullCopyIsNotInSync(t *testing.T) {
-	f := newClusterCollector().facts(replies(t, "full_copy"))
+	f := newClusterCollector().buildFacts(replies(t, "full_copy"))
 	require.Equal(t, shard(2, 1, pods(2), pods(2, 3)...), f.Shards[third])
 	require.True(t, *f.Members[pod(3)].Healthy)
 	require.False(t, *f.Members[pod(3)].CaughtUp)
@@ -113,19 +113,19 @@ func TestAReplicaThatReceivesAFullCopyIsNotInSync(t *testing.T) {
 
 func TestAReplicaWithTheFlagNofailoverDoesNotTakeOver(t *testing.T) {
 	targets := replies(t, "steady")
-	require.NotContains(t, raw(newClusterCollector().facts(targets)), "irreplaceable")
+	require.NotContains(t, raw(newClusterCollector().buildFacts(targets)), "irreplaceable")
 	targets[4].Value.View.Self.Flags = append(targets[4].Value.View.Self.Flags, "nofailover")
-	require.Equal(t, []any{pod(0)}, raw(newClusterCollector().facts(targets))["irreplaceable"])
+	require.Equal(t, []any{pod(0)}, raw(newClusterCollector().buildFacts(targets))["irreplaceable"])
 }
 
 func TestOfTwoClustersNoneIsBelieved(t *testing.T) {
 	c, targets := newClusterCollector(), replies(t, "steady")
-	c.facts(targets)
+	c.buildFacts(targets)
 	alone, err := client.ReadView("cluster_state:ok\ncluster_slots_assigned:16384\ncluster_current_epoch:9",
 		"ff 127.0.21.6:6379@16379 myself,master - 0 0 9 connected 0-16383")
 	require.NoError(t, err)
 	targets[5].Value.View = alone
-	f := c.facts(targets)
+	f := c.buildFacts(targets)
 	require.Equal(t, shard(-1, 1, pods(0, 4), pods(0, 4)...), f.Shards[first], "whoever has data keeps it")
 	require.Nil(t, f.Members[pod(0)].Voter)
 	require.Contains(t, raw(f), "disagree")
@@ -140,36 +140,36 @@ func TestSecondCluster(t *testing.T) {
 	targets = append(targets, stranger)
 
 	t.Run("no majority among the pods", func(t *testing.T) {
-		f := c.facts(targets)
+		f := c.buildFacts(targets)
 		require.Nil(t, f.Shards)
 		require.Nil(t, f.Members[pod(6)].Voter)
 	})
 	t.Run("stopped", func(t *testing.T) {
 		stranger.Answer = ask.Answer[client.Member]{Refused: ask.NotListening}
 		targets[5].Answer = stranger.Answer
-		f := c.facts(targets)
+		f := c.buildFacts(targets)
 		require.Contains(t, f.Members[pod(6)].Unknown["shards"], "another cluster")
 		require.Empty(t, f.Members[pod(5)].Unknown["shards"])
 	})
 }
 
 func TestSlotsThatMoveAreSeen(t *testing.T) {
-	f := newClusterCollector().facts(replies(t, "slots_move"))
+	f := newClusterCollector().buildFacts(replies(t, "slots_move"))
 	require.Equal(t, []any{pod(0), pod(1)}, raw(f)["moving"])
 	require.Equal(t, pod(0), f.Shards[first].Leader, "they are where they were until the last step")
 }
 
 func TestAMasterThatDiedLeadsNothingAndItsDataIsWhereItWas(t *testing.T) {
 	c := newClusterCollector()
-	c.facts(replies(t, "steady"))
-	f := c.facts(replies(t, "master_gone"))
+	c.buildFacts(replies(t, "steady"))
+	f := c.buildFacts(replies(t, "master_gone"))
 	require.Equal(t, shard(-1, 1, pods(1, 5), pods(1, 5)...), f.Shards[second])
 	require.False(t, *f.Members[pod(1)].Healthy)
 	require.True(t, *f.Members[pod(1)].Voter, "the others count on it")
 	require.Nil(t, f.Members[pod(5)].CaughtUp)
 	require.Contains(t, f.Members[pod(5)].Unknown["caught_up"], "no master")
 
-	f = c.facts(replies(t, "taken_over"))
+	f = c.buildFacts(replies(t, "taken_over"))
 	require.Equal(t, shard(5, 1, pods(5), pods(1, 5)...), f.Shards[second], "the dead one still has a copy")
 	require.False(t, *f.Members[pod(1)].Voter)
 	require.True(t, *f.Members[pod(5)].Voter)
@@ -177,10 +177,10 @@ func TestAMasterThatDiedLeadsNothingAndItsDataIsWhereItWas(t *testing.T) {
 
 func TestAnOldMasterThatIsBackIsNotBelieved(t *testing.T) {
 	all := replies(t, "old_master_back")
-	require.True(t, all[0].view().Self.Serves())
-	require.True(t, all[4].view().Self.Serves())
-	require.Equal(t, all[0].view().Self.Slots, all[4].view().Self.Slots)
-	f := newClusterCollector().facts(all)
+	require.True(t, all[0].clusterView().Self.IsMasterWithSlots())
+	require.True(t, all[4].clusterView().Self.IsMasterWithSlots())
+	require.Equal(t, all[0].clusterView().Self.Slots, all[4].clusterView().Self.Slots)
+	f := newClusterCollector().buildFacts(all)
 	require.Equal(t, pod(4), f.Shards[first].Leader)
 	require.False(t, *f.Members[pod(0)].CaughtUp)
 	require.False(t, *f.Members[pod(0)].Voter)
@@ -189,7 +189,7 @@ func TestAnOldMasterThatIsBackIsNotBelieved(t *testing.T) {
 
 func TestWithoutAMajorityOfTheMastersNothingNewIsBelieved(t *testing.T) {
 	c := newClusterCollector()
-	f := c.facts(replies(t, "masters_lost"))
+	f := c.buildFacts(replies(t, "masters_lost"))
 	require.Nil(t, f.Shards, "they were never seen")
 	require.Equal(t, disagreement, raw(f)["disagree"])
 	require.Len(t, raw(f)["not_ok"], 4)
@@ -198,15 +198,15 @@ func TestWithoutAMajorityOfTheMastersNothingNewIsBelieved(t *testing.T) {
 		require.Equal(t, i < 4, *f.Members[pod(i)].Healthy)
 		require.Empty(t, f.Members[pod(i)].Role)
 	}
-	c.facts(replies(t, "one_removed"))
-	f = c.facts(replies(t, "masters_lost"))
+	c.buildFacts(replies(t, "one_removed"))
+	f = c.buildFacts(replies(t, "masters_lost"))
 	require.Equal(t, shard(-1, 1, pods(0, 4), pods(0, 4)...), f.Shards[first])
-	f = c.facts(replies(t, "masters_lost")[1:])
+	f = c.buildFacts(replies(t, "masters_lost")[1:])
 	require.Equal(t, shard(-1, 1, pods(4), pods(4)...), f.Shards[first], "nobody is remembered whose pod is gone")
 }
 
 func TestANodeThatTheOthersForgotHoldsNothing(t *testing.T) {
-	f := newClusterCollector().facts(replies(t, "one_removed"))
+	f := newClusterCollector().buildFacts(replies(t, "one_removed"))
 	for id, s := range f.Shards {
 		require.NotContains(t, s.Replicas, pod(3), id)
 	}
@@ -218,9 +218,9 @@ func TestANodeThatTheOthersForgotHoldsNothing(t *testing.T) {
 
 func TestANodeWithoutSlotsOrMasterIsNotCaughtUp(t *testing.T) {
 	all := replies(t, "steady")
-	self := all[3].view().Self
+	self := all[3].clusterView().Self
 	self.Master, self.Flags = "", []string{"myself", "master"}
-	m := newClusterCollector().facts(all).Members[pod(3)]
+	m := newClusterCollector().buildFacts(all).Members[pod(3)]
 	require.Equal(t, facts.RoleObserver, m.Role)
 	require.False(t, *m.CaughtUp)
 }
@@ -228,7 +228,7 @@ func TestANodeWithoutSlotsOrMasterIsNotCaughtUp(t *testing.T) {
 func TestAMasterThatTheOthersHaveGivenUpDoesNotLead(t *testing.T) {
 	for what, change := range map[string]func([]*node){
 		"another master calls it failed": func(all []*node) {
-			n := all[1].view().Node(all[0].view().Self.ID)
+			n := all[1].clusterView().Node(all[0].clusterView().Self.ID)
 			n.Flags = append(n.Flags, "fail")
 		},
 		"it reads its data from disk": func(all []*node) { all[0].Value.Loading = true },
@@ -238,9 +238,9 @@ func TestAMasterThatTheOthersHaveGivenUpDoesNotLead(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			c, all := newClusterCollector(), replies(t, "steady")
-			c.facts(replies(t, "steady"))
+			c.buildFacts(replies(t, "steady"))
 			change(all)
-			f := c.facts(all)
+			f := c.buildFacts(all)
 			require.Empty(t, f.Shards[first].Leader)
 			require.Equal(t, pods(0, 4), f.Shards[first].InSync, "as it was last seen")
 			require.NotEqual(t, new(true), f.Members[pod(4)].CaughtUp)
@@ -252,7 +252,7 @@ func TestWhatAServerDoesNotTellIsUnknownWithTheReason(t *testing.T) {
 	all := replies(t, "steady")
 	all[3].Answer = ask.Answer[client.Member]{Failure: "no answer within 1s"}
 	all[4].Value.View, all[4].Value.Failure = nil, "CLUSTER INFO: ERR This instance has cluster support disabled"
-	f := newClusterCollector().facts(all)
+	f := newClusterCollector().buildFacts(all)
 	for _, field := range []string{"healthy", "role", "caught_up", "lag", "voter"} {
 		require.NotEmpty(t, f.Members[pod(3)].Unknown[field], field)
 	}
@@ -260,7 +260,7 @@ func TestWhatAServerDoesNotTellIsUnknownWithTheReason(t *testing.T) {
 	for _, field := range []string{"role", "caught_up", "lag", "shards"} {
 		require.Contains(t, f.Members[pod(4)].Unknown[field], "cluster support disabled", field)
 	}
-	f = newClusterCollector().facts(all[3:5])
+	f = newClusterCollector().buildFacts(all[3:5])
 	require.NotContains(t, raw(f), "not_ok", "unknown is absent")
 }
 
@@ -274,7 +274,7 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	c := newClusterCollector()
 	found, shown := map[string]*facts.Facts{}, map[string]map[string]*facts.Pod{}
 	for _, name := range []string{"steady", "full_copy", "slots_move", "master_gone", "taken_over", "old_master_back", "one_removed", "masters_lost"} {
-		found[name], shown[name] = c.facts(replies(t, name)), map[string]*facts.Pod{}
+		found[name], shown[name] = c.buildFacts(replies(t, name)), map[string]*facts.Pod{}
 		for i := range 6 {
 			p := &facts.Pod{
 				Set: "redis-cluster", Index: i, Revision: "r1", Node: fmt.Sprintf("node-%d", i), Zone: string(rune('a' + i%3)), Groups: map[string]string{},

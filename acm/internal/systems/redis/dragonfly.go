@@ -11,11 +11,12 @@ import (
 // acknowledges once a second, or after 1,024 records (Dragonfly's replica.cc), so a replica that keeps up also shows some lag.
 const maxDragonflyLag = 10_000
 
-// dragonflyLink reads a line such as slave0. Dragonfly tells no offset there, and counts the lag in records.
+// dragonflyLink converts a line such as slave0. Dragonfly reports no offset there, and counts the lag in records.
 func dragonflyLink(fields map[string]string) replicas.Link {
 	online := fields["state"] == "online" || fields["state"] == "stable_sync" // the flag info_replication_valkey_compatible chooses
 	link := replicas.Link{Key: net.JoinHostPort(fields["ip"], fields["port"]), Host: fields["ip"], Copying: !online, Acknowledges: online}
-	if lag := ask.Number(fields["lag"]); lag != nil && online {
+	lag := ask.Number(fields["lag"])
+	if lag != nil && online {
 		link.Lag = &replicas.Lag{Amount: *lag, CaughtUp: *lag <= maxDragonflyLag}
 	}
 	return link

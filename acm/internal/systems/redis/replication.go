@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/redis/client"
 )
 
-// ReplicationKind makes collectors for a primary with replicas and without Sentinels.
+// ReplicationKind returns the constructor of collectors for a primary with replicas and without Sentinels.
 func ReplicationKind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		to := accessTo(dir, a, settings)
@@ -32,25 +32,29 @@ func ReplicationKind(dir string) collectorapi.Kind {
 			}
 			r.Volatile = r.Volatile || inEmptyDir
 			login, err := to.secrets.To(address).Whole()
-			r.Reached = [2]any{login, p.Annotations[portAnnotation]}
+			r.ConnectionSettings = [2]any{login, p.Annotations[portAnnotation]}
 			return r, err
 		}, serverOf)
 	}
 }
 
+// serverOf converts a server's answer for package replicas.
 func serverOf(r *client.Replication) *replicas.Server {
 	info := r.Info
 	s := &replicas.Server{RequestsPerSecond: ask.Number(info["instantaneous_ops_per_sec"]), Connections: ask.Number(info["connected_clients"])}
-	s.ConnectionSettings, s.Persists, s.DiskError = r.Reached, new(!r.Volatile), r.DiskError
+	s.ConnectionSettings = r.ConnectionSettings
+	s.Persists = new(!r.Volatile)
+	s.DiskError = r.DiskError
 	for _, line := range r.Replicas {
 		s.Links = append(s.Links, linkOf(r, ask.Fields(strings.ReplaceAll(line, ",", "\n"), "=")))
 	}
 	if info["role"] == "master" {
-		s.Log, s.Ends = info["master_replid"], []replicas.Position{offset(info["master_repl_offset"])}
+		s.Log = info["master_replid"]
+		s.Ends = []replicas.Position{parseOffset(info["master_repl_offset"])}
 		s.Needed = r.MinReplicas
 		return s
 	}
-	at := offset(info["slave_repl_offset"])
+	at := parseOffset(info["slave_repl_offset"])
 	s.Source = &replicas.Source{Host: info["master_host"], Log: info["master_replid"], Received: at, Applied: at, LagInLink: r.IsDragonfly()}
 	switch {
 	case info["loading"] == "1", info["master_sync_in_progress"] == "1":
@@ -63,17 +67,18 @@ func serverOf(r *client.Replication) *replicas.Server {
 	return s
 }
 
+// linkOf converts the fields of a line such as slave0 in INFO.
 func linkOf(r *client.Replication, fields map[string]string) replicas.Link {
 	if r.IsDragonfly() {
 		return dragonflyLink(fields)
 	}
 	online := fields["state"] == "online"
 	return replicas.Link{
-		Key: net.JoinHostPort(fields["ip"], fields["port"]), Host: fields["ip"], Copying: !online, Acknowledges: online, Received: new(offset(fields["offset"])),
+		Key: net.JoinHostPort(fields["ip"], fields["port"]), Host: fields["ip"], Copying: !online, Acknowledges: online, Received: new(parseOffset(fields["offset"])),
 	}
 }
 
-func offset(text string) replicas.Position {
+func parseOffset(text string) replicas.Position {
 	n, _ := strconv.ParseInt(text, 10, 64) //nolint:errcheck // 0 is as far behind as can be
 	return replicas.Position{Offset: n}
 }

@@ -14,53 +14,56 @@ import (
 // shardID names the one shard: every server has all the data.
 const shardID = "redis"
 
-// group is what all answers together say.
+// group combines the answers of one collection from servers and their Sentinels.
 type group struct {
 	// targets by pod, sorted.
 	targets []*target
-	// watches are the Sentinels that watch a master. best knows most: it has the highest epoch and the most others.
+	// watches are the views of the Sentinels that watch a master. best has the highest epoch, and then knows the most other Sentinels.
 	watches []*client.Watch
 	best    *client.Watch
-	// several says that Sentinels of different groups answer. None is best then.
+	// several is true if Sentinels of different groups answer. best is nil then.
 	several bool
 	// registered are the IDs of all Sentinels that best knows, itself included. podOf finds their pods.
 	registered []string
 	podOf      map[string]string
-	// master is the server that the Sentinels name and that calls itself master; nil when there is none, or it is
+	// master is the server that the Sentinels name and that reports the role master; nil when there is none, or it is
 	// unknown.
 	master *target
-	// selfDeclared are the pods whose servers take themselves for the master.
+	// selfDeclared are the pods whose servers report the role master.
 	selfDeclared []any
 }
 
-// facts makes the normal form of the answers.
-func (c *sentinelCollector) facts(targets []*target, now time.Time) *facts.Facts {
+// buildFacts converts the answers to facts.
+func (c *sentinelCollector) buildFacts(targets []*target, now time.Time) *facts.Facts {
 	g := newGroup(targets, c.known)
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: g.raw()}
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: g.rawFacts()}
 	for _, t := range g.targets {
-		f.Members[t.pod] = g.member(t)
+		f.Members[t.pod] = g.buildMember(t)
 	}
 	for _, id := range g.registered {
 		if g.podOf[id] == "" {
-			f.Members["sentinel-"+id] = forgotten()
+			f.Members["sentinel-"+id] = podlessSentinel()
 		}
 	}
-	f.Election = c.elected(g, decision.Unix(now))
-	if c.shard = g.shard(c.shard); c.shard != nil {
+	f.Election = c.observeElection(g, decision.Unix(now))
+	c.shard = g.buildShard(c.shard)
+	if c.shard != nil {
 		f.Shards = map[string]*facts.Shard{shardID: c.shard}
 	}
 	return f
 }
 
+// newGroup combines the answers, and finds the best informed Sentinel and the master.
 func newGroup(targets []*target, known map[string]string) *group {
 	g := &group{targets: targets, selfDeclared: []any{}}
 	slices.SortFunc(g.targets, func(a, b *target) int { return cmp.Compare(a.pod, b.pod) })
 	sentinels := map[string]*client.Watch{}
 	for _, t := range g.targets {
 		sentinels[t.pod] = t.sentinel.Value
-		if w := t.sentinel.Value; w != nil && w.Name != "" {
+		w := t.sentinel.Value
+		if w != nil && w.Name != "" {
 			g.watches = append(g.watches, w)
-			if g.best == nil || w.Epoch > g.best.Epoch || w.Epoch == g.best.Epoch && len(w.Others) > len(g.best.Others) {
+			if g.best == nil || isBetterInformed(w, g.best) {
 				g.best = w
 			}
 		}
@@ -68,8 +71,14 @@ func newGroup(targets []*target, known map[string]string) *group {
 			g.selfDeclared = append(g.selfDeclared, t.pod)
 		}
 	}
-	g.podOf = match.ByAnswer(known, sentinels, func(w *client.Watch) string { return cmp.Or(w, &client.Watch{}).ID })
-	if g.several = slices.ContainsFunc(g.watches, g.foreign); g.several {
+	g.podOf = match.ByAnswer(known, sentinels, func(w *client.Watch) string {
+		if w == nil {
+			return ""
+		}
+		return w.ID
+	})
+	g.several = slices.ContainsFunc(g.watches, g.isOfOtherGroup)
+	if g.several {
 		g.best = nil
 	}
 	if g.best == nil {
@@ -77,57 +86,67 @@ func newGroup(targets []*target, known map[string]string) *group {
 	}
 	g.registered = append([]string{g.best.ID}, g.best.Others...)
 	for _, t := range g.targets {
-		if s := t.server.Value; s != nil && s.Master && !s.Loading && g.names(t) {
+		s := t.server.Value
+		if s != nil && s.Master && !s.Loading && g.majorityNames(t) {
 			g.master = t
 		}
 	}
 	return g
 }
 
-// foreign says whether a Sentinel is of another group than best. Sentinels find each other through the servers that they
+// isBetterInformed reports whether a Sentinel has a higher epoch than the other, or the same epoch and knows more Sentinels.
+func isBetterInformed(w, other *client.Watch) bool {
+	if w.Epoch != other.Epoch {
+		return w.Epoch > other.Epoch
+	}
+	return len(w.Others) > len(other.Others)
+}
+
+// isOfOtherGroup reports whether a Sentinel is of another group than best. Sentinels find each other through the servers that they
 // watch (the documentation of Sentinel, "Sentinels and replicas auto discovery"). So two groups name different masters,
 // and have no Sentinel in common. One that knows no other may only be new, or reset.
-func (g *group) foreign(w *client.Watch) bool {
+func (g *group) isOfOtherGroup(w *client.Watch) bool {
 	shared := func(id string) bool { return id == g.best.ID || slices.Contains(g.best.Others, id) }
 	return w.Address != g.best.Address && len(w.Others) > 0 && !shared(w.ID) && !slices.ContainsFunc(w.Others, shared)
 }
 
-// names says whether a majority of all Sentinels names the pod's server as master; none does while any of them replaces
-// it.
-func (g *group) names(t *target) bool {
+// majorityNames reports whether a majority of all Sentinels names the pod's server as master. It is false while any Sentinel is replacing
+// the master.
+func (g *group) majorityNames(t *target) bool {
 	votes := 0
 	for _, w := range g.watches {
-		if w.Replacing() {
+		if w.IsReplacingMaster() {
 			return false
 		}
-		if w.Calm() && w.Epoch == g.best.Epoch && w.Names(t.server.Value, t.pod) {
+		if w.SeesHealthyMaster() && w.Epoch == g.best.Epoch && w.NamesAsMaster(t.server.Value, t.pod) {
 			votes++
 		}
 	}
 	return votes > len(g.registered)/2
 }
 
-// forgotten is a Sentinel that the others know and no pod runs.
-func forgotten() *facts.Member {
+// podlessSentinel returns the row of a Sentinel that the others know and no pod runs. It counts as a voter that is down.
+func podlessSentinel() *facts.Member {
 	return &facts.Member{
 		Role: facts.RoleArbiter, Voter: new(true), Healthy: new(false), CaughtUp: new(false),
 		Unknown: map[string]string{"lag": "no pod runs this Sentinel"},
 	}
 }
 
-// member is the row of one pod.
-func (g *group) member(t *target) *facts.Member {
+// buildMember returns the row of one pod.
+func (g *group) buildMember(t *target) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
-	g.vote(m, t)
+	g.setVoter(m, t)
 	m.Healthy = new(true)
 	t.server.setHealth(m)
 	t.sentinel.setHealth(m)
-	switch s := t.server.Value; {
+	switch {
 	case t.server.absent:
-		m.Role, m.CaughtUp = facts.RoleArbiter, new(g.agrees(t))
+		m.Role = facts.RoleArbiter
+		m.CaughtUp = new(g.sentinelAgrees(t))
 		m.Unknown["lag"] = "the pod has no Redis server"
-	case s != nil:
-		g.describe(m, t)
+	case t.server.Value != nil:
+		g.setRoleAndLag(m, t)
 	case t.server.Refused != "":
 		m.CaughtUp = new(false)
 		m.SetUnknown(t.server.Refused, "lag", "role")
@@ -137,8 +156,8 @@ func (g *group) member(t *target) *facts.Member {
 	return m
 }
 
-// vote settles whether the pod's Sentinel is one of those that agree on a new master.
-func (g *group) vote(m *facts.Member, t *target) {
+// setVoter sets whether the pod's Sentinel is one of those that elect a new master.
+func (g *group) setVoter(m *facts.Member, t *target) {
 	if g.best == nil && !t.sentinel.absent {
 		m.Unknown["voter"] = "no Sentinel tells which ones there are"
 		if g.several {
@@ -157,12 +176,13 @@ func (a *process[T]) setHealth(m *facts.Member) {
 		m.Healthy = new(false)
 		delete(m.Unknown, "healthy")
 	case m.Healthy != nil && *m.Healthy:
-		m.Healthy, m.Unknown["healthy"] = nil, a.Failure
+		m.Healthy = nil
+		m.Unknown["healthy"] = a.Failure
 	}
 }
 
-// describe tells of a server that answers.
-func (g *group) describe(m *facts.Member, t *target) {
+// setRoleAndLag sets the role, lag, load and disk state of a server that answers.
+func (g *group) setRoleAndLag(m *facts.Member, t *target) {
 	s := t.server.Value
 	setLoadAndDisk(m, s)
 	switch {
@@ -178,28 +198,37 @@ func (g *group) describe(m *facts.Member, t *target) {
 		return
 	}
 	setLag(m, s, g.master.server.Value)
-	m.CaughtUp = new(*m.CaughtUp && g.agrees(t))
+	m.CaughtUp = new(*m.CaughtUp && g.sentinelAgrees(t))
 }
 
-// agrees says whether the pod's Sentinel names the master and knows all its replicas. A Sentinel that is silent or
-// watches nothing agrees.
-func (g *group) agrees(t *target) bool {
+// sentinelAgrees reports whether the pod's Sentinel names the master and knows all its replicas. It also returns true for a Sentinel
+// that does not answer or watches nothing.
+func (g *group) sentinelAgrees(t *target) bool {
 	w := t.sentinel.Value
-	return w == nil || w.Name == "" || g.master != nil && w.Calm() && w.Names(g.master.server.Value, g.master.pod) && w.Replicas >= g.following()
+	if w == nil || w.Name == "" {
+		return true
+	}
+	if g.master == nil {
+		return false
+	}
+	namesMaster := w.SeesHealthyMaster() && w.NamesAsMaster(g.master.server.Value, g.master.pod)
+	return namesMaster && w.Replicas >= g.countLinkedReplicas()
 }
 
-func (g *group) following() int {
+func (g *group) countLinkedReplicas() int {
 	n := 0
 	for _, t := range g.targets {
-		if s := t.server.Value; s != nil && !s.Master && s.Linked {
+		s := t.server.Value
+		if s != nil && !s.Master && s.Linked {
 			n++
 		}
 	}
 	return n
 }
 
-// shard says which pods have the data. Without a master it keeps its last state, less the pods that are gone.
-func (g *group) shard(last *facts.Shard) *facts.Shard {
+// buildShard returns the only shard. Without a master it keeps its last state, less the pods that are gone. It returns nil if
+// there has never been a master.
+func (g *group) buildShard(last *facts.Shard) *facts.Shard {
 	now := &facts.Shard{Replicas: []string{}, InSync: []string{}}
 	for _, t := range g.targets {
 		if t.server.absent {
@@ -218,7 +247,8 @@ func (g *group) shard(last *facts.Shard) *facts.Shard {
 	}
 	switch {
 	case g.master != nil:
-		now.Leader, now.MinInSync = g.master.pod, g.master.server.Value.MinReplicas+1
+		now.Leader = g.master.pod
+		now.MinInSync = g.master.server.Value.MinReplicas + 1
 	case last != nil:
 		now.MinInSync = last.MinInSync
 	default:
@@ -227,27 +257,31 @@ func (g *group) shard(last *facts.Shard) *facts.Shard {
 	return now
 }
 
-// irreplaceable says whether the master has replicas, and the Sentinels would promote none of them. The Sentinel that
+// hasIrreplaceableMaster reports whether the master has replicas, and the Sentinels would promote none of them. The Sentinel that
 // leads a failover chooses from its own list, which includes replicas without a pod. It never takes one that is down or
 // has replica-priority 0 (sentinel.c, sentinelSelectSlave).
-func (g *group) irreplaceable() bool {
+func (g *group) hasIrreplaceableMaster() bool {
 	if slices.ContainsFunc(g.watches, func(w *client.Watch) bool { return w.Listed > 0 && len(w.Candidates) == 0 }) {
 		return true
 	}
-	barred := false
+	hasReplicaInSync := false
 	for _, t := range g.targets {
-		if s := t.server.Value; s != nil && t != g.master && s.InSync(g.master.server.Value) {
-			if barred = s.Info["slave_priority"] == "0"; !barred {
-				break
-			}
+		s := t.server.Value
+		if s == nil || t == g.master || !s.InSync(g.master.server.Value) {
+			continue
 		}
+		if s.Info["slave_priority"] != "0" {
+			return false
+		}
+		hasReplicaInSync = true
 	}
-	return barred
+	return hasReplicaInSync
 }
 
-// raw is what a bundle's own rules may look at.
-func (g *group) raw() map[string]any {
-	servers, volatile := map[string]any{}, []any{}
+// rawFacts returns the facts for a bundle's own rules.
+func (g *group) rawFacts() map[string]any {
+	servers := map[string]any{}
+	volatile := []any{}
 	for _, t := range g.targets {
 		if t.server.Value == nil {
 			continue
@@ -264,18 +298,18 @@ func (g *group) raw() map[string]any {
 		servers[t.pod] = fields
 	}
 	raw := map[string]any{"masters": g.selfDeclared, "servers": servers, "volatile": volatile}
-	if g.master != nil && g.irreplaceable() {
+	if g.master != nil && g.hasIrreplaceableMaster() {
 		raw["irreplaceable"] = []any{g.master.pod}
 	}
-	if g.best != nil && g.best.Needed() > len(g.registered)/2+1 {
-		raw["quorum"] = float64(g.best.Needed())
+	if g.best != nil && g.best.SentinelsNeeded() > len(g.registered)/2+1 {
+		raw["quorum"] = float64(g.best.SentinelsNeeded())
 	}
 	return raw
 }
 
-// elected gives the election as a fact; nil while no Sentinel tells of a master, since then nothing is known. While
-// there are two masters, nobody leads.
-func (c *sentinelCollector) elected(g *group, now float64) *facts.Election {
+// observeElection returns the election, or nil while no Sentinel reports a master. While two servers report the role master,
+// there is no leader.
+func (c *sentinelCollector) observeElection(g *group, now float64) *facts.Election {
 	if g.best == nil {
 		return c.election.Lose()
 	}
@@ -284,5 +318,5 @@ func (c *sentinelCollector) elected(g *group, now float64) *facts.Election {
 		leader = g.master.pod
 	}
 	// A failover is possible only while enough Sentinels answer.
-	return c.election.Observe(leader, g.best.Epoch, len(g.watches) >= g.best.Needed(), now)
+	return c.election.Observe(leader, g.best.Epoch, len(g.watches) >= g.best.SentinelsNeeded(), now)
 }

@@ -31,33 +31,33 @@ type sentinelCollector struct {
 	election election.Tracker
 }
 
-// Kind makes collectors that find what the servers want to see beneath the directory: see client.Secrets.
+// Kind returns the constructor of collectors for servers with Sentinels. The credentials are below dir: see client.Secrets.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		return &sentinelCollector{access: accessTo(dir, a, settings), application: a.Name, known: map[string]string{}}
 	}
 }
 
-// process is the answer of a pod's server or Sentinel. absent says that the pod is not meant to run this process.
+// process is the answer of a pod's server or Sentinel. absent is true if the pod is not meant to run this process.
 type process[T any] struct {
 	ask.Answer[T]
 	absent bool
 }
 
-// target is one pod.
+// target has the answers of one pod.
 type target struct {
 	pod      string
 	server   process[client.Server]
 	sentinel process[client.Watch]
 }
 
-// Collect asks the server and the Sentinel of every pod that Kubernetes runs, in parallel, and makes facts of the
-// answers. It never fails as a whole: who does not answer is unknown.
+// Collect queries the server and the Sentinel of every running pod in parallel, and returns the facts. It never fails as a whole:
+// a process that does not answer is unknown.
 func (c *sentinelCollector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	return c.facts(c.ask(ctx, s), now), nil
+	return c.buildFacts(c.queryPods(ctx, s), now), nil
 }
 
-func (c *sentinelCollector) ask(ctx context.Context, s *facts.Snapshot) []*target {
+func (c *sentinelCollector) queryPods(ctx context.Context, s *facts.Snapshot) []*target {
 	var servers map[string]ask.Answer[client.Server]
 	var asked recovery.Group
 	asked.Go(func() { servers = askServers(ctx, c.access, s, client.AskServer) })

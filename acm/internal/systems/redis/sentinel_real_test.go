@@ -65,7 +65,7 @@ func (s *servers) asRecorded(t *testing.T, name string) {
 	t.Helper()
 	sentinelRecordings.Check(t, name, func() any {
 		answers := map[string]any{}
-		for _, target := range s.collector.ask(t.Context(), s.pods) {
+		for _, target := range s.collector.queryPods(t.Context(), s.pods) {
 			if server := target.server.Value; server != nil {
 				maps.DeleteFunc(server.Info, func(field, _ string) bool { return field != "aof_enabled" && !kept.MatchString(field+":") })
 			}
@@ -146,7 +146,7 @@ func (s *servers) killedMaster(t *testing.T) {
 	defer func() { _ = sentinel.Close() }()
 	wait.For(t, "the Sentinel to count no more on the dead one, which it lists for ever", func() bool {
 		w, err := client.AskSentinel(t.Context(), sentinel, "redis")
-		return err == nil && w.Calm() && w.Replicas == 1
+		return err == nil && w.SeesHealthyMaster() && w.Replicas == 1
 	})
 	s.until("the other replica to follow", func(f *facts.Facts) bool { return len(f.Shards["redis"].InSync) == 2 })
 	s.asRecorded(t, "taken_over")

@@ -40,7 +40,7 @@ func collector() *sentinelCollector {
 	return Kind("")(decision.ApplicationRef{}, nil).(*sentinelCollector)
 }
 
-func factsOf(targets []*target) *facts.Facts { return collector().facts(targets, time.Unix(1, 0)) }
+func factsOf(targets []*target) *facts.Facts { return collector().buildFacts(targets, time.Unix(1, 0)) }
 
 func (a *process[T]) refuse() {
 	a.Answer = ask.Answer[T]{Refused: "nothing listens at the pod's address"}
@@ -278,17 +278,17 @@ func TestWithoutAMajorityOfTheSentinelsNobodyLeadsAndNobodyIsElected(t *testing.
 
 func TestASentinelWithoutAPodIsAVoterThatIsDown(t *testing.T) {
 	all, c := three(), collector()
-	c.facts(all, time.Unix(1, 0))
+	c.buildFacts(all, time.Unix(1, 0))
 	killed(all[2])
-	f := c.facts(all, time.Unix(2, 0))
+	f := c.buildFacts(all, time.Unix(2, 0))
 	require.Len(t, f.Members, 3)
 	require.True(t, *f.Members["redis-2"].Voter, "it was its pod's before")
 	require.False(t, *f.Members["redis-2"].CaughtUp)
 
-	f = c.facts(all[:2], time.Unix(3, 0))
+	f = c.buildFacts(all[:2], time.Unix(3, 0))
 	require.True(t, *f.Members["sentinel-id-2"].Voter)
 	require.False(t, *f.Members["sentinel-id-2"].Healthy)
-	f = c.facts(all, time.Unix(4, 0))
+	f = c.buildFacts(all, time.Unix(4, 0))
 	require.False(t, *f.Members["redis-2"].Voter, "whose pod it was is not remembered for ever")
 	require.Len(t, f.Members, 4)
 }
@@ -317,9 +317,9 @@ func TestASentinelThatWatchesNothingDoesNotVote(t *testing.T) {
 func TestWhileNobodyLeadsTheDataIsWhereItWasLastSeen(t *testing.T) {
 	all, c := three(), collector()
 	all[2].server.Value.Linked = false
-	c.facts(all, time.Unix(1, 0))
+	c.buildFacts(all, time.Unix(1, 0))
 	killed(all[0])
-	f := c.facts(all, time.Unix(2, 0))
+	f := c.buildFacts(all, time.Unix(2, 0))
 	require.Equal(t, &facts.Shard{Replicas: []string{"redis-0", "redis-1", "redis-2"}, InSync: []string{"redis-0", "redis-1"}, MinInSync: 2}, f.Shards["redis"])
 }
 
@@ -328,7 +328,7 @@ func TestSinceMovesWithTheMasterItsEpochAndItsAbsence(t *testing.T) {
 	at := func(now int64, change func([]*target)) float64 {
 		all := three()
 		change(all)
-		return c.facts(all, time.Unix(now, 0)).Election.Since
+		return c.buildFacts(all, time.Unix(now, 0)).Election.Since
 	}
 	well := func([]*target) {}
 	elected := func(all []*target) {

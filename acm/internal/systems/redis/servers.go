@@ -15,7 +15,7 @@ const (
 	portAnnotation = "assent.dev/redis-port"
 )
 
-// access is how both collectors reach the servers of one application.
+// access has the port and credentials with which the collectors reach the servers of one application.
 type access struct {
 	port    int
 	secrets client.Secrets
@@ -28,20 +28,20 @@ func accessTo(dir string, a decision.ApplicationRef, settings map[string]any) ac
 // Close has nothing to free.
 func (access) Close() {}
 
-// serverAnswer is an answer that has what the server says of itself.
+// serverAnswer is a pointer to an answer that includes a client.Server.
 type serverAnswer[T any] interface {
 	*T
 	MarkVolatile()
 }
 
-// askServers asks the server of each pod. A server that writes to an emptyDir counts as one that writes nothing.
+// askServers calls query for the server of each pod. A server that writes to an emptyDir counts as one that writes nothing.
 func askServers[T any, A serverAnswer[T]](
-	ctx context.Context, a access, s *facts.Snapshot, question func(context.Context, *client.Client) (*T, error),
+	ctx context.Context, a access, s *facts.Snapshot, query func(context.Context, *client.Client) (*T, error),
 ) map[string]ask.Answer[T] {
 	return ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*T, error) {
 		c := a.secrets.Server(ask.Address(p, portAnnotation, a.port))
 		defer c.Close()
-		answer, err := question(ctx, c)
+		answer, err := query(ctx, c)
 		if err != nil {
 			return nil, err
 		}
@@ -53,15 +53,17 @@ func askServers[T any, A serverAnswer[T]](
 	})
 }
 
-// setLoadAndDisk fills in what any server tells, whatever its role is.
+// setLoadAndDisk sets the facts that every server reports, whatever its role is.
 func setLoadAndDisk(m *facts.Member, s *client.Server) {
-	m.Persists, m.DiskError = new(!s.Volatile), s.DiskError()
-	m.RequestsPerSecond, m.Connections = ask.Number(s.Info["instantaneous_ops_per_sec"]), ask.Number(s.Info["connected_clients"])
+	m.Persists = new(!s.Volatile)
+	m.DiskError = s.DiskError()
+	m.RequestsPerSecond = ask.Number(s.Info["instantaneous_ops_per_sec"])
+	m.Connections = ask.Number(s.Info["connected_clients"])
 }
 
 const noMaster = "there is no master to compare with"
 
-// setLag compares a server with its master.
+// setLag sets lag and caught_up by comparing a server with its master.
 func setLag(m *facts.Member, s, master *client.Server) {
 	m.CaughtUp = new(s.InSync(master))
 	if lag, follows := s.Lag(master); follows {

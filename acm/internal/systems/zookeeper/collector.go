@@ -34,11 +34,11 @@ const (
 // Collector asks the members of one ensemble.
 type Collector struct {
 	port  int
-	words words
+	words wordClient
 	web   *web.Client
-	// voters is the last configuration that a member told: without a majority nobody tells or changes it.
+	// voters is the last configuration that a member reported. Without a majority, no member reports or changes it.
 	voters map[string]string
-	// groups are the last weights that a member told, by group and id.
+	// groups are the last weights that a member reported, by group and id.
 	groups map[string]map[string]float64
 	// known remembers which member a pod was.
 	known    map[string]string
@@ -46,25 +46,24 @@ type Collector struct {
 	election election.Tracker
 }
 
-// Kind makes collectors. With certificates (ca.crt, tls.crt, tls.key) in the folder <dir>/<namespace>/<application> the
-// members are asked over TLS; an empty dir means plain connections.
+// Kind returns the constructor of collectors. With certificates (ca.crt, tls.crt, tls.key) in the folder <dir>/<namespace>/<application> the
+// members are asked over TLS. With an empty dir the connections are plain.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		secrets := collectorapi.Credentials(dir, a, settings)
 		return &Collector{
-			port: collectorapi.Port(settings, defaultPort), words: words{secrets, a.Namespace}, web: web.New(secrets, a.Namespace), known: map[string]string{},
+			port: collectorapi.Port(settings, defaultPort), words: wordClient{secrets, a.Namespace}, web: web.New(secrets, a.Namespace), known: map[string]string{},
 			mixed: match.Mixed{},
 		}
 	}
 }
 
-// Collect asks every pod that Kubernetes runs, in parallel, and makes facts of the answers. It never fails as a whole:
-// who does not answer is unknown.
+// Collect queries every running pod in parallel, and returns the facts. It never fails as a whole: a member that does not answer is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*server, error) {
-		return c.look(ctx, ask.Address(p, portAnnotation, c.port), ask.Address(p, adminAnnotation, defaultAdminPort))
+		return c.queryMember(ctx, ask.Address(p, portAnnotation, c.port), ask.Address(p, adminAnnotation, defaultAdminPort))
 	})
-	return c.facts(answers, s.Pods(), decision.Unix(now)), nil
+	return c.buildFacts(answers, s.Pods(), decision.Unix(now)), nil
 }
 
 // Close frees the connections.

@@ -1,17 +1,14 @@
 package zookeeper
 
-import (
-	"cmp"
+import "assent.dev/assent/acm/internal/model/facts"
 
-	"assent.dev/assent/acm/internal/model/facts"
-)
-
-// elected gives the election as a fact; nil while nobody answers, since then nothing is known.
-func (c *Collector) elected(e *ensemble, now float64) *facts.Election {
-	answering, voters := 0, len(e.withoutPod())
+// observeElection returns the election, or nil while no voter answers. A pod whose vote is unknown counts as a voter.
+func (c *Collector) observeElection(e *ensemble, now float64) *facts.Election {
+	answering := 0
+	voters := len(e.votersWithoutPod())
 	for pod, a := range e.answers {
-		votes, told := e.voterOf(pod)
-		if told && !votes {
+		votes, known := e.isVoter(pod)
+		if known && !votes {
 			continue
 		}
 		voters++
@@ -19,6 +16,9 @@ func (c *Collector) elected(e *ensemble, now float64) *facts.Election {
 			answering++
 		}
 	}
-	term := epoch(cmp.Or(e.answers[e.leader].Value, &server{}))
+	var term uint64
+	if s := e.answers[e.leader].Value; s != nil {
+		term = epochOf(s)
+	}
 	return c.election.ByMajority(e.leader, int64(term), answering, voters, now)
 }

@@ -11,50 +11,57 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// ensemble is what all answers together say.
+// ensemble combines the answers of one collection.
 type ensemble struct {
 	answers map[string]ask.Answer[server]
 	// leader is the pod that leads; empty when nobody does.
 	leader string
-	// voters are the addresses of the configuration's voters by id; empty when nobody ever told.
+	// voters are the addresses of the configuration's voters by id; empty if no member has ever reported them.
 	voters map[string]string
 	// groups are the voters' weights by group and id; empty for a plain majority.
 	groups map[string]map[string]float64
-	// podOf is the pod of a voter. open are the pods whose member is not known.
-	podOf map[string]string
-	open  map[string]bool
+	// podOf has the pod of each voter, by id. unidentified has the pods whose member is not known.
+	podOf        map[string]string
+	unidentified map[string]bool
 	// newest is the highest zxid of all.
 	newest uint64
 }
 
-// facts makes the normal form of the answers.
-func (c *Collector) facts(answers map[string]ask.Answer[server], pods *facts.Table[facts.Pod], now float64) *facts.Facts {
-	e := &ensemble{answers: answers, leader: leaderOf(answers), open: map[string]bool{}}
-	c.configure(e)
-	e.match(c.known, pods)
-	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: e.raw()}
-	serves, leads := map[string]bool{}, answers[e.leader].Value
+// buildFacts converts the answers to facts.
+func (c *Collector) buildFacts(answers map[string]ask.Answer[server], pods *facts.Table[facts.Pod], now float64) *facts.Facts {
+	e := &ensemble{answers: answers, leader: leaderOf(answers), unidentified: map[string]bool{}}
+	c.updateConfiguration(e)
+	e.matchPods(c.known, pods)
+	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: e.rawFacts()}
+	serves := map[string]bool{}
 	for pod, a := range answers {
-		f.Members[pod], serves[pod] = e.member(pod, a), a.Value != nil && a.Value.mode != ""
-		if votes, _ := e.voterOf(pod); c.mixed[pod] && !serves[pod] && !votes && len(e.voters) > 0 {
-			f.Members[pod].Voter, f.Members[pod].Unknown["voter"] = nil, match.OtherCluster
+		f.Members[pod] = e.buildMember(pod, a)
+		serves[pod] = a.Value != nil && a.Value.mode != ""
+		votes, _ := e.isVoter(pod)
+		notConfigured := !votes && len(e.voters) > 0
+		if c.mixed[pod] && !serves[pod] && notConfigured {
+			f.Members[pod].Voter = nil
+			f.Members[pod].Unknown["voter"] = match.OtherCluster
 		}
 	}
-	c.mixed.Observe(serves, leads != nil && e.split(leads))
-	for _, id := range e.withoutPod() {
+	leaderState := answers[e.leader].Value
+	c.mixed.Observe(serves, leaderState != nil && e.isSplit(leaderState))
+	for _, id := range e.votersWithoutPod() {
 		f.Members["server-"+id] = &facts.Member{
 			Voter: new(true), Healthy: new(false), CaughtUp: new(false), Unknown: map[string]string{"role": noPod, "lag": noPod},
 		}
 	}
-	f.Election = c.elected(e, now)
+	f.Election = c.observeElection(e, now)
 	return f
 }
 
 const noPod = "no pod runs this member"
 
-// leaderOf is who says that it leads, in the newest epoch, with a majority in step. A member alone is its own leader.
+// leaderOf returns the pod that reports the mode leader in the newest epoch, if it has a majority in sync. Otherwise it returns "".
+// A standalone server leads if it is the only pod.
 func leaderOf(answers map[string]ask.Answer[server]) string {
-	best, followers := "", 0
+	best := ""
+	followers := 0
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {
 		s := answers[pod].Value
 		switch {
@@ -62,7 +69,7 @@ func leaderOf(answers map[string]ask.Answer[server]) string {
 		case s.mode == follower:
 			followers++
 		case s.mode == leader, s.mode == standalone && len(answers) == 1:
-			if best == "" || epoch(s) > epoch(answers[best].Value) {
+			if best == "" || epochOf(s) > epochOf(answers[best].Value) {
 				best = pod
 			}
 		}
@@ -70,93 +77,110 @@ func leaderOf(answers map[string]ask.Answer[server]) string {
 	if best == "" || answers[best].Value.mode == standalone {
 		return best
 	}
-	inStep, size := answers[best].Value.inStep, answers[best].Value.size
-	if size == 0 { // it tells only its mode
-		inStep, size = followers+1, len(answers)
+	inSync := answers[best].Value.votersInSync
+	size := answers[best].Value.size
+	if size == 0 { // it reports only its mode
+		inSync = followers + 1
+		size = len(answers)
 	}
-	if inStep <= size/2 {
+	if inSync <= size/2 {
 		return ""
 	}
 	return best
 }
 
-func epoch(s *server) uint64 { return s.zxid >> 32 }
+func epochOf(s *server) uint64 { return s.zxid >> 32 }
 
-// configure takes the configuration of the leader, else of anybody who serves, else the last one.
-func (c *Collector) configure(e *ensemble) {
+// updateConfiguration sets the voters and their weights from the leader, or else from any member that serves, or else from the last
+// collection that had them.
+func (c *Collector) updateConfiguration(e *ensemble) {
 	for _, pod := range append([]string{e.leader}, slices.Sorted(maps.Keys(e.answers))...) {
-		if s := e.answers[pod].Value; s != nil && s.mode != "" && len(s.voters) > 0 {
-			c.voters = s.voters
-			if s.groups != nil { // the AdminServer tells the voters without them
-				c.groups = s.groups
-			}
-			break
+		s := e.answers[pod].Value
+		if s == nil || s.mode == "" || len(s.voters) == 0 {
+			continue
 		}
+		c.voters = s.voters
+		if s.groups != nil { // the AdminServer reports the voters without them
+			c.groups = s.groups
+		}
+		break
 	}
-	e.voters, e.groups = c.voters, c.groups
+	e.voters = c.voters
+	e.groups = c.groups
 }
 
-// match finds the pods of the voters: by their answers, then by their addresses.
-func (e *ensemble) match(known map[string]string, pods *facts.Table[facts.Pod]) {
-	e.podOf = match.ByAnswer(known, e.answers, func(a ask.Answer[server]) string { return cmp.Or(a.Value, &server{}).id })
+// matchPods finds the pods of the voters: by their answers, then by their addresses.
+func (e *ensemble) matchPods(known map[string]string, pods *facts.Table[facts.Pod]) {
+	e.podOf = match.ByAnswer(known, e.answers, func(a ask.Answer[server]) string {
+		if a.Value == nil {
+			return ""
+		}
+		return a.Value.id
+	})
 	match.ByAddress(e.podOf, pods, e.voters, func(id string) []string { return []string{e.voters[id]} })
-	maps.DeleteFunc(e.podOf, func(id, _ string) bool { _, votes := e.voters[id]; return !votes })
+	maps.DeleteFunc(e.podOf, func(id, _ string) bool {
+		_, votes := e.voters[id]
+		return !votes
+	})
 	for pod, a := range e.answers {
 		if a.Value != nil {
 			e.newest = max(e.newest, a.Value.zxid)
 		}
-		if votes, _ := e.voterOf(pod); !votes && known[pod] == "" {
-			e.open[pod] = true
+		votes, _ := e.isVoter(pod)
+		if !votes && known[pod] == "" {
+			e.unidentified[pod] = true
 		}
 	}
 }
 
-// voterOf says whether the pod is a configured voter, and whether that is known. Any open pod may run a voter that has
+// isVoter reports whether the pod is a configured voter, and whether that is known. Any unidentified pod may run a voter that has
 // no pod.
-func (e *ensemble) voterOf(pod string) (votes, told bool) {
+func (e *ensemble) isVoter(pod string) (votes, known bool) {
 	for _, p := range e.podOf {
 		if p == pod {
 			return true, true
 		}
 	}
-	return false, len(e.voters) > 0 && (!e.open[pod] || len(e.podOf) == len(e.voters))
+	mayRunVoter := e.unidentified[pod] && len(e.podOf) != len(e.voters)
+	return false, len(e.voters) > 0 && !mayRunVoter
 }
 
-// withoutPod returns the IDs of the voters that no pod can be running.
-func (e *ensemble) withoutPod() []string {
+// votersWithoutPod returns the IDs of the voters that no pod can be running.
+func (e *ensemble) votersWithoutPod() []string {
 	var ids []string
 	for _, id := range slices.Sorted(maps.Keys(e.voters)) {
 		if e.podOf[id] == "" {
 			ids = append(ids, id)
 		}
 	}
-	return ids[min(len(e.open), len(ids)):]
+	return ids[min(len(e.unidentified), len(ids)):]
 }
 
-// member is the row of one pod.
-func (e *ensemble) member(pod string, a ask.Answer[server]) *facts.Member {
+// buildMember returns the row of one pod.
+func (e *ensemble) buildMember(pod string, a ask.Answer[server]) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
-	e.vote(m, pod, a.Value)
+	e.setVoter(m, pod, a.Value)
 	switch {
 	case a.Value == nil:
 		a.Unanswered(m, "role", "lag")
 	case a.Value.mode == "" && e.leader != "":
 		m.CaughtUp = new(false)
-		m.SetUnknown(errIdle.Error(), "role", "healthy", "lag")
+		m.SetUnknown(errNotServing.Error(), "role", "healthy", "lag")
 	case a.Value.mode == "":
-		m.SetUnknown(errIdle.Error(), "role", "healthy", "caught_up", "lag")
+		m.SetUnknown(errNotServing.Error(), "role", "healthy", "caught_up", "lag")
 	case a.Value.mode == leader && pod != e.leader, a.Value.mode == standalone && pod != e.leader:
 		m.SetUnknown("it says "+a.Value.mode+", and no majority is in step with it", "role", "healthy", "caught_up", "lag")
 	default:
-		e.describe(m, pod, a.Value)
+		e.setRoleAndLag(m, pod, a.Value)
 	}
 	return m
 }
 
-func (e *ensemble) vote(m *facts.Member, pod string, s *server) {
-	votes, told := e.voterOf(pod)
+// setVoter sets whether the pod's member votes: by the configuration, or without one by its mode.
+func (e *ensemble) setVoter(m *facts.Member, pod string, s *server) {
+	votes, known := e.isVoter(pod)
 	switch {
-	case told:
+	case known:
 		m.Voter = &votes
 	case s != nil && s.mode != "":
 		m.Voter = new(s.mode != observer)
@@ -165,35 +189,42 @@ func (e *ensemble) vote(m *facts.Member, pod string, s *server) {
 	}
 }
 
-// describe tells of a member that serves.
-func (e *ensemble) describe(m *facts.Member, pod string, s *server) {
-	m.Healthy, m.Connections = new(true), s.connections
+// setRoleAndLag sets the health, role, lag and connections of a member that serves.
+func (e *ensemble) setRoleAndLag(m *facts.Member, pod string, s *server) {
+	m.Healthy = new(true)
+	m.Connections = s.connections
 	if s.connections == nil {
 		m.SetUnknown("its reply to srvr has no number of connections", "connections")
 	}
-	m.Role = map[string]facts.Role{follower: facts.RoleFollower, observer: facts.RoleObserver}[s.mode]
-	if pod == e.leader {
+	switch {
+	case pod == e.leader:
 		m.Role = facts.RoleLeader
+	case s.mode == follower:
+		m.Role = facts.RoleFollower
+	case s.mode == observer:
+		m.Role = facts.RoleObserver
 	}
 	if e.leader == "" {
 		m.SetUnknown("there is no leader to compare with", "lag", "caught_up")
 		return
 	}
 	lag := lagOf(s.zxid, e.newest)
-	m.Lag, m.CaughtUp = &lag, new(lag <= maxLag)
+	m.Lag = &lag
+	m.CaughtUp = new(lag <= maxLag)
 }
 
-// lagOf compares a zxid with the newest. A member shows the epoch before until the first transaction of a new one.
+// lagOf returns by how many transactions of the newest epoch a zxid is behind the newest. A member reports the previous epoch until the
+// first transaction of a new one.
 func lagOf(member, newest uint64) float64 {
-	const number = 1<<32 - 1
+	const counterMask = 1<<32 - 1
 	if member>>32 < newest>>32 {
-		return float64(newest & number)
+		return float64(newest & counterMask)
 	}
-	return float64(newest&number) - float64(member&number)
+	return float64(newest&counterMask) - float64(member&counterMask)
 }
 
-// raw is what the members said, for a bundle's own rules.
-func (e *ensemble) raw() map[string]any {
+// rawFacts returns the facts for a bundle's own rules.
+func (e *ensemble) rawFacts() map[string]any {
 	members, refused := map[string]any{}, map[string]any{}
 	for pod, a := range e.answers {
 		if a.Value == nil {
@@ -201,7 +232,8 @@ func (e *ensemble) raw() map[string]any {
 		}
 		row := map[string]any{"serving": a.Value.mode != ""}
 		if a.Value.mode != "" {
-			row["mode"], row["zxid"] = a.Value.mode, float64(a.Value.zxid)
+			row["mode"] = a.Value.mode
+			row["zxid"] = float64(a.Value.zxid)
 		}
 		members[pod] = row
 		if len(a.Value.refused) > 0 {
@@ -210,19 +242,19 @@ func (e *ensemble) raw() map[string]any {
 	}
 	raw := map[string]any{"members": members, "unknown": refused}
 	if len(e.groups) > 0 {
-		raw["groups"] = e.weights()
+		raw["groups"] = e.rawWeights()
 	}
-	if leads := e.answers[e.leader].Value; leads != nil {
-		raw["split"] = e.split(leads)
-		if len(e.voters) == 0 && leads.size > 0 {
-			raw["counted"] = map[string]any{"voters": float64(leads.size), "in_step": float64(leads.inStep)}
+	if leaderState := e.answers[e.leader].Value; leaderState != nil {
+		raw["split"] = e.isSplit(leaderState)
+		if len(e.voters) == 0 && leaderState.size > 0 {
+			raw["counted"] = map[string]any{"voters": float64(leaderState.size), "in_step": float64(leaderState.votersInSync)}
 		}
 	}
 	return raw
 }
 
-// weights are the groups with the names of members in place of ids.
-func (e *ensemble) weights() map[string]any {
+// rawWeights returns the groups of a hierarchical quorum, with the names of members in place of ids.
+func (e *ensemble) rawWeights() map[string]any {
 	groups := map[string]any{}
 	for group, weights := range e.groups {
 		named := map[string]any{}
@@ -234,9 +266,9 @@ func (e *ensemble) weights() map[string]any {
 	return groups
 }
 
-// split says whether some pod serves without this leader. ZooKeeper has no id for an ensemble, ids of servers repeat,
-// and members of one ensemble may spell their addresses differently. So it counts who leads and who follows.
-func (e *ensemble) split(leads *server) bool {
+// isSplit reports whether some pod serves without this leader. ZooKeeper has no id for an ensemble, ids of servers repeat,
+// and members of one ensemble may spell their addresses differently. So it counts the leaders and the followers.
+func (e *ensemble) isSplit(leaderState *server) bool {
 	followers := 0
 	for pod, s := range ask.Values(e.answers) {
 		if pod != e.leader && (s.mode == leader || s.mode == standalone) {
@@ -246,5 +278,5 @@ func (e *ensemble) split(leads *server) bool {
 			followers++
 		}
 	}
-	return leads.size > 0 && followers > leads.followers
+	return leaderState.size > 0 && followers > leaderState.followers
 }

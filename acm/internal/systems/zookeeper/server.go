@@ -1,7 +1,6 @@
 package zookeeper
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,19 +13,19 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/web"
 )
 
-// server is what one member says of itself.
+// server is what one member reports about itself.
 type server struct {
 	// mode is leader, follower, observer or standalone; empty when it does not serve.
 	mode string
 	// zxid of the last transaction that it has: the epoch in the upper half, a number within it in the lower one.
 	zxid uint64
-	// connections are nil when not told.
+	// connections is nil if not reported.
 	connections *float64
-	// inStep are the voters that the leader has in step, itself included, and size all that there are; 0 when not told.
-	inStep, size int
-	// followers are those that the leader has in step, with a vote or without.
+	// votersInSync counts the voters that are in sync with the leader, itself included, and size all voters; 0 if not reported.
+	votersInSync, size int
+	// followers counts those that are in sync with the leader, with a vote or without.
 	followers int
-	// id is the member's own, and voters are the addresses of the configuration's by id; both empty when not told.
+	// id is the member's own, and voters are the addresses of the configuration's by id; both empty if not reported.
 	id     string
 	voters map[string]string
 	// groups are the weights of the voters by group and id; empty for a plain majority.
@@ -35,127 +34,139 @@ type server struct {
 	refused []string
 }
 
-// look asks one member everything. It fails when not even its mode can be told.
-func (c *Collector) look(ctx context.Context, client, admin string) (*server, error) {
-	words := []string{"srvr", "mntr", "conf"}
-	replies, errs := make([]string, len(words)), make([]error, len(words))
+// queryMember sends srvr, mntr and conf to the client port, and asks the AdminServer if mntr or conf fails.
+// It fails if not even the member's mode can be read.
+func (c *Collector) queryMember(ctx context.Context, client, admin string) (*server, error) {
+	var srvr, mntr, conf string
+	var srvrErr, mntrErr, confErr error
 	var asked recovery.Group
-	for i, w := range words {
-		asked.Go(func() { replies[i], errs[i] = c.words.ask(ctx, client, w) })
-	}
+	asked.Go(func() { srvr, srvrErr = c.words.sendWord(ctx, client, "srvr") })
+	asked.Go(func() { mntr, mntrErr = c.words.sendWord(ctx, client, "mntr") })
+	asked.Go(func() { conf, confErr = c.words.sendWord(ctx, client, "conf") })
 	asked.Wait()
-	idle := errors.Is(errs[0], errIdle)
-	if errs[0] != nil && !idle {
-		return nil, errs[0]
+	if srvrErr != nil && !errors.Is(srvrErr, errNotServing) {
+		return nil, srvrErr
 	}
 	s := &server{}
-	if !idle {
-		if err := s.readMode(replies[0]); err != nil {
+	if srvrErr == nil {
+		if err := s.readMode(srvr); err != nil {
 			return nil, err
 		}
 	}
-	if errs[1] == nil {
-		s.readFigures(ask.Fields(strings.ReplaceAll(replies[1], "zk_", ""), "\t"))
+	if mntrErr == nil {
+		s.readMonitorValues(ask.Fields(strings.ReplaceAll(mntr, "zk_", ""), "\t"))
 	}
-	if errs[2] == nil {
-		s.readConfiguration(replies[2])
+	if confErr == nil {
+		s.readConfiguration(conf)
 	}
-	if errs[1] != nil || errs[2] != nil {
-		s.askAdmin(ctx, c.web, admin, errors.Join(errs[1], errs[2]))
+	if mntrErr != nil || confErr != nil {
+		s.askAdmin(ctx, c.web, admin, errors.Join(mntrErr, confErr))
 	}
 	return s, bound.Members(len(s.voters))
 }
 
-// readMode takes the reply to srvr.
+// readMode parses the reply to srvr.
 func (s *server) readMode(reply string) error {
 	f := ask.Fields(reply, ": ")
 	zxid, err := strconv.ParseUint(f["Zxid"], 0, 64)
 	if err != nil {
 		return fmt.Errorf("reading the reply to srvr: Zxid %q", f["Zxid"])
 	}
-	if s.zxid = zxid; f["Mode"] != "read-only" { // that one is cut off from the others and serves what it had
+	s.zxid = zxid
+	if f["Mode"] != "read-only" { // a read-only member is cut off from the others, and serves the data that it had
 		s.mode = f["Mode"]
 	}
 	s.connections = ask.Number(f["Connections"])
 	return nil
 }
 
-// readFigures takes what mntr and the AdminServer's monitor have in common.
-func (s *server) readFigures(f map[string]string) {
-	synced, told := number(f["synced_followers"])
-	if f["server_state"] != leader || !told {
+// readMonitorValues reads a leader's counts of followers, from mntr or from the AdminServer's monitor.
+func (s *server) readMonitorValues(f map[string]string) {
+	synced, reported := parseCount(f["synced_followers"])
+	if f["server_state"] != leader || !reported {
 		return
 	}
-	s.size, _ = number(f["quorum_size"])
-	withoutVote, _ := number(f["synced_non_voting_followers"])
-	s.inStep, s.followers = 1+synced-withoutVote, synced
-	// With leaderServes=no it takes no clients, and says only here that it leads.
-	if s.mode == "" && s.inStep > s.size/2 {
+	s.size, _ = parseCount(f["quorum_size"])
+	withoutVote, _ := parseCount(f["synced_non_voting_followers"])
+	s.votersInSync = 1 + synced - withoutVote
+	s.followers = synced
+	// With leaderServes=no the leader takes no clients, and reports its mode only here.
+	if s.mode == "" && s.votersInSync > s.size/2 {
 		s.mode = leader
 	}
 }
 
-// number reads a count. With metricsProvider.className=...PrometheusMetricsProvider all are floating point, such as 2.0
+// parseCount reads a count. With metricsProvider.className=...PrometheusMetricsProvider all are floating point, such as 2.0
 // (MonitorCommand.print).
-func number(text string) (count int, told bool) {
+func parseCount(text string) (count int, ok bool) {
 	n, err := strconv.ParseFloat(text, 64)
 	return int(n), err == nil
 }
 
-// readConfiguration takes the reply to conf: server.1=host:2888:3888:participant, a line each.
+// readConfiguration parses the reply to conf, which has a line such as server.1=host:2888:3888:participant for each member.
 func (s *server) readConfiguration(reply string) {
 	f := ask.Fields(reply, "=")
 	s.id = f["serverId"]
 	voters := map[string]string{}
 	for name, value := range f {
-		if id, ok := strings.CutPrefix(name, "server."); ok && !strings.Contains(value, ":observer") {
+		id, isServer := strings.CutPrefix(name, "server.")
+		if isServer && !strings.Contains(value, ":observer") {
 			voters[id] = value
 		}
 	}
 	if len(voters) > 0 {
-		s.voters, s.groups = voters, groupsIn(f, voters)
+		s.voters = voters
+		s.groups = groupsIn(f, voters)
 	}
 }
 
 // groupsIn reads a hierarchical quorum: group.1=1:2:3 and weight.1=2. A server is in one group, and weighs 1 by default
 // (the administrator's guide, "Cluster Options").
 func groupsIn(conf, voters map[string]string) map[string]map[string]float64 {
-	groups, placed := map[string]map[string]float64{}, map[string]bool{}
+	groups := map[string]map[string]float64{}
+	placed := map[string]bool{}
 	for name, ids := range conf {
 		group, ok := strings.CutPrefix(name, "group.")
 		if !ok || bound.Names(group) != nil {
 			continue
 		}
 		for id := range strings.SplitSeq(ids, ":") {
-			if _, votes := voters[id]; !votes || placed[id] {
+			_, votes := voters[id]
+			if !votes || placed[id] {
 				continue
 			}
-			if placed[id] = true; groups[group] == nil {
+			placed[id] = true
+			if groups[group] == nil {
 				groups[group] = map[string]float64{}
 			}
-			groups[group][id] = *cmp.Or(ask.Number(conf["weight."+id]), new(1.0))
+			groups[group][id] = 1
+			if weight := ask.Number(conf["weight."+id]); weight != nil {
+				groups[group][id] = *weight
+			}
 		}
 	}
 	return groups
 }
 
-// askAdmin asks the AdminServer what the words did not tell.
-func (s *server) askAdmin(ctx context.Context, client *web.Client, address string, untold error) {
-	figures, err := command(ctx, client, address, "monitor")
-	if err == nil {
-		s.readFigures(figures.texts())
+// askAdmin reads from the AdminServer what the four-letter words did not return. If that fails too for a member that serves, it stores
+// all reasons in s.refused.
+func (s *server) askAdmin(ctx context.Context, client *web.Client, address string, wordsErr error) {
+	values, monitorErr := adminCommand(ctx, client, address, "monitor")
+	if monitorErr == nil {
+		s.readMonitorValues(values.asStrings())
 	}
-	view, viewErr := command(ctx, client, address, "voting_view")
+	view, viewErr := adminCommand(ctx, client, address, "voting_view")
 	if viewErr == nil {
 		s.readView(view)
 	}
-	if err := errors.Join(err, viewErr); err != nil && s.mode != "" {
-		s.refused = strings.Split(bound.Reason(errors.Join(untold, err)), "\n")
+	adminErr := errors.Join(monitorErr, viewErr)
+	if adminErr != nil && s.mode != "" {
+		s.refused = strings.Split(bound.Reason(errors.Join(wordsErr, adminErr)), "\n")
 	}
 }
 
-// readView takes the configuration from the AdminServer.
-func (s *server) readView(r reply) {
+// readView reads the voters from the AdminServer's reply to voting_view.
+func (s *server) readView(r adminReply) {
 	view, ok := r["current_config"].(map[string]any)
 	if !ok || len(view) == 0 {
 		return
@@ -171,10 +182,10 @@ func (s *server) readView(r reply) {
 	}
 }
 
-// reply is an answer of the AdminServer.
-type reply map[string]any
+// adminReply is an answer of the AdminServer.
+type adminReply map[string]any
 
-func (r reply) texts() map[string]string {
+func (r adminReply) asStrings() map[string]string {
 	texts := map[string]string{}
 	for name, value := range r {
 		texts[name] = fmt.Sprint(value)
@@ -182,9 +193,9 @@ func (r reply) texts() map[string]string {
 	return texts
 }
 
-// command asks the AdminServer. It says 200 also when it has nothing to tell, with the reason as error.
-func command(ctx context.Context, client *web.Client, address, name string) (reply, error) {
-	r := reply{}
+// adminCommand runs a command of the AdminServer. That answers 200 even for a failure, with the reason in the field error.
+func adminCommand(ctx context.Context, client *web.Client, address, name string) (adminReply, error) {
+	r := adminReply{}
 	if err := client.Get(ctx, client.URL(address, "/commands/"+name), &r); err != nil {
 		return nil, fmt.Errorf("asking the AdminServer for %s: %w", name, err)
 	}

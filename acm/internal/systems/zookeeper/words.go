@@ -16,17 +16,17 @@ import (
 // maxReply bounds what is read of one reply.
 const maxReply = 1 << 20
 
-// errIdle is the reply of a member that neither leads nor follows a leader.
-var errIdle = errors.New("it answers that it does not serve requests: an election runs, the majority is lost, or it is still joining")
+// errNotServing is the reply of a member that neither leads nor follows a leader.
+var errNotServing = errors.New("it answers that it does not serve requests: an election runs, the majority is lost, or it is still joining")
 
-// words asks members in four letters.
-type words struct {
+// wordClient sends ZooKeeper's four-letter words.
+type wordClient struct {
 	secrets   credentials.Folder
 	namespace string
 }
 
-// ask sends a four-letter word and reads the reply until the server closes the connection. An empty reply is an error.
-func (w words) ask(ctx context.Context, address, word string) (string, error) {
+// sendWord sends a four-letter word and reads the reply until the server closes the connection. An empty reply is an error.
+func (w wordClient) sendWord(ctx context.Context, address, word string) (string, error) {
 	conn, err := w.secrets.Dial(ctx, "tcp", address, w.namespace)
 	if err != nil {
 		return "", fmt.Errorf("connecting: %w", err)
@@ -51,16 +51,16 @@ func (w words) ask(ctx context.Context, address, word string) (string, error) {
 	if err := cmp.Or(memory.AllowanceOf(ctx).Spend(2*len(reply)), bound.SpendOnText(ctx, text)); err != nil {
 		return "", err
 	}
-	return text, refusal(word, text)
+	return text, replyError(word, text)
 }
 
-// refusal is the error that a reply tells of instead of an answer.
-func refusal(word, reply string) error {
+// replyError returns the error that a reply has in place of an answer, or nil.
+func replyError(word, reply string) error {
 	switch {
 	case strings.Contains(reply, "is not in the whitelist"):
 		return fmt.Errorf("4lw-not-allowed: ZooKeeper does not answer %s; add it to 4lw.commands.whitelist", word)
 	case strings.Contains(reply, notServing):
-		return errIdle
+		return errNotServing
 	case strings.TrimSpace(reply) == "":
 		return fmt.Errorf("the connection was closed without a reply to %s", word)
 	}

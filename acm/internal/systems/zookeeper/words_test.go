@@ -14,7 +14,7 @@ import (
 func TestWords(t *testing.T) {
 	t.Run("size", func(t *testing.T) {
 		read := func(n int) error {
-			_, err := words{}.ask(t.Context(), bt.Serve(t, bt.Steps(bt.Answers(strings.Repeat("x", n)), bt.HangUp)), "srvr")
+			_, err := wordClient{}.sendWord(t.Context(), bt.Serve(t, bt.Steps(bt.Answers(strings.Repeat("x", n)), bt.HangUp)), "srvr")
 			return err
 		}
 		require.NoError(t, read(maxReply))
@@ -32,9 +32,9 @@ func FuzzServer(f *testing.F) {
 		if s.readMode(srvr) != nil {
 			return
 		}
-		s.readFigures(ask.Fields(mntr, "\t"))
+		s.readMonitorValues(ask.Fields(mntr, "\t"))
 		s.readConfiguration(conf)
-		found := (&Collector{known: map[string]string{}}).facts(map[string]ask.Answer[server]{"db-0": {Value: s}}, pods, 1)
+		found := (&Collector{known: map[string]string{}}).buildFacts(map[string]ask.Answer[server]{"db-0": {Value: s}}, pods, 1)
 		_, err := facts.NewStore(nil).Apply(facts.Changes{Reports: []facts.Report{{Collector: "zookeeper", OK: true, Facts: found}}}).MarshalJSON()
 		require.NoError(t, err)
 	})

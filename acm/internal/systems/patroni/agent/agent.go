@@ -1,5 +1,5 @@
-// Package agent is the agent beside a Patroni. It does one thing: it asks for a switchover before the leader is
-// stopped. Patroni sees to members and failovers by itself.
+// Package agent is the agent beside a Patroni. It does one thing: it requests a switchover before the leader is
+// stopped. Patroni manages members and failovers by itself.
 package agent
 
 import (
@@ -18,17 +18,18 @@ const switchoverTimeout = 2 * time.Minute
 func Run(ctx context.Context, o agent.Sidecar) {
 	client := web.New(o.Secrets, o.Namespace)
 	defer client.Close()
-	agent.Run(ctx, o.Loop, actions(client, o).For(o.Pod), nil)
+	agent.Run(ctx, o.Loop, switchoverActions(client, o).For(o.Pod), nil)
 }
 
-// Act does the same from the ACM.
+// Act requests a switchover from the ACM.
 func Act(ctx context.Context, r agent.Remote, o agent.Sidecar) error {
 	client := web.New(o.Secrets, o.Namespace)
 	defer client.Close()
-	return r.RunAction(ctx, o, actions(client, o))
+	return r.RunAction(ctx, o, switchoverActions(client, o))
 }
 
-func actions(client *web.Client, o agent.Sidecar) agent.Actions {
+// switchoverActions returns the agent's only action: a switchover away from its pod.
+func switchoverActions(client *web.Client, o agent.Sidecar) agent.Actions {
 	switchover := func(ctx context.Context) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, switchoverTimeout)
 		defer cancel()

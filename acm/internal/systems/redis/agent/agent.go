@@ -11,8 +11,8 @@ import (
 const (
 	// callTimeout bounds every call to a server or Sentinel.
 	callTimeout = time.Second
-	// lookEvery is the time between two looks at the servers during a failover.
-	lookEvery = 20 * time.Millisecond
+	// pollInterval is the time between two checks of the servers during a failover.
+	pollInterval = 20 * time.Millisecond
 )
 
 // Options are what both agents need. All fields but Secrets are required.
@@ -22,15 +22,15 @@ type Options struct {
 	Pod, Server string
 	Secrets     client.Secrets
 
-	// servers are the addresses of all pods' servers. A sidecar has none, and dials what the members announce. The ACM does not:
-	// that may be a Service, or by now another pod.
+	// servers are the addresses of all pods' servers. A sidecar has none, and dials the addresses that the members announce. The ACM
+	// does not, because such an address may lead to a Service, or by now to another pod.
 	servers []string
 	// application names the master where Sentinels watch several, as for the collector.
 	application string
 }
 
-// locate gives the address of each member by its ID. It is nil in a sidecar.
-func (o Options) locate(ctx context.Context, idAt func(context.Context, string) (string, error)) map[string]string {
+// addressesByID calls idAt for each of o.servers, and returns the addresses by member ID. It returns nil in a sidecar.
+func (o Options) addressesByID(ctx context.Context, idAt func(context.Context, string) (string, error)) map[string]string {
 	if o.servers == nil {
 		return nil
 	}
@@ -43,9 +43,9 @@ func (o Options) locate(ctx context.Context, idAt func(context.Context, string) 
 	return found
 }
 
-// ask puts a question to a server or Sentinel, within callTimeout.
-func ask[T any](ctx context.Context, c *client.Client, question func(context.Context, *client.Client) (*T, error)) (*T, error) {
+// queryWithTimeout calls query on a server or Sentinel, within callTimeout.
+func queryWithTimeout[T any](ctx context.Context, c *client.Client, query func(context.Context, *client.Client) (*T, error)) (*T, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return question(ctx, c)
+	return query(ctx, c)
 }

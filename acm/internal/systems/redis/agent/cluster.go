@@ -14,8 +14,8 @@ import (
 const (
 	// failoverWithin is longer than Redis tries to let a replica take over.
 	failoverWithin = 10 * time.Second
-	// begins is the parameter of an approval that the application begins.
-	begins = "redis-cluster-begins"
+	// beginsAnnotation is the parameter of an approval that lets the pod begin a new cluster.
+	beginsAnnotation = "redis-cluster-begins"
 )
 
 // ClusterOptions are those of the agent in a Redis Cluster.
@@ -27,16 +27,16 @@ type ClusterOptions struct {
 	Peers []string
 	// Masters is how many share the slots when the application begins: the pods with the lowest indices.
 	Masters int
-	// UndoAfter is how long the need to leave must be gone before the node joins again: longer than a Pod takes to be
-	// told anew.
+	// UndoAfter is how long the need to leave must be gone before the node joins again. It must exceed the time that a Pod takes to
+	// get the need again.
 	UndoAfter time.Duration
 }
 
 // clusterAgent keeps its pod's node in the cluster and prepares steps on it.
 type clusterAgent struct {
 	o ClusterOptions
-	// left is when the pod was last asked to leave.
-	left time.Time
+	// askedToLeave is when a need to remove this pod's node was last open.
+	askedToLeave time.Time
 	// pods has the address of each node, by ID. It is nil in a sidecar.
 	pods map[string]string
 }
@@ -44,24 +44,26 @@ type clusterAgent struct {
 // RunInCluster keeps the pod's node in its Redis Cluster and prepares steps on it, until ctx ends.
 func RunInCluster(ctx context.Context, o ClusterOptions) {
 	a := &clusterAgent{o: o}
-	agent.Run(ctx, o.Loop, agent.Actions{agent.TransferLeader: a.handOver, agent.RemoveMember: a.leave}.For(o.Pod), a.upkeep)
+	actions := agent.Actions{agent.TransferLeader: a.handOver, agent.RemoveMember: a.leaveCluster}
+	agent.Run(ctx, o.Loop, actions.For(o.Pod), a.maintainUnlessLeaving)
 }
 
-// upkeep keeps the node in the cluster, unless the node was asked to leave.
-func (a *clusterAgent) upkeep(ctx context.Context, needs []agent.Need[struct{}]) (string, error) {
-	if slices.ContainsFunc(needs, func(n agent.Need[struct{}]) bool { return n.Action == agent.RemoveMember && n.Subject == a.o.Pod }) {
-		a.left = a.o.Clock.Now()
+// maintainUnlessLeaving keeps the node in the cluster, unless the node was asked to leave.
+func (a *clusterAgent) maintainUnlessLeaving(ctx context.Context, needs []agent.Need[struct{}]) (string, error) {
+	isOwnRemoval := func(n agent.Need[struct{}]) bool { return n.Action == agent.RemoveMember && n.Subject == a.o.Pod }
+	if slices.ContainsFunc(needs, isOwnRemoval) {
+		a.askedToLeave = a.o.Clock.Now()
 	}
-	if a.o.Clock.Since(a.left) < a.o.UndoAfter {
+	if a.o.Clock.Since(a.askedToLeave) < a.o.UndoAfter {
 		return "", nil
 	}
-	return a.tend(ctx)
+	return a.maintainMembership(ctx)
 }
 
-// locate finds the nodes in the pods, before a need is met.
-func (a *clusterAgent) locate(ctx context.Context) {
-	a.pods = a.o.locate(ctx, func(ctx context.Context, address string) (string, error) {
-		m, err := a.look(ctx, address)
+// locateNodes sets a.pods by asking each pod for its node's ID.
+func (a *clusterAgent) locateNodes(ctx context.Context) {
+	a.pods = a.o.addressesByID(ctx, func(ctx context.Context, address string) (string, error) {
+		m, err := a.queryNode(ctx, address)
 		if err != nil {
 			return "", err
 		}
@@ -69,7 +71,7 @@ func (a *clusterAgent) locate(ctx context.Context) {
 	})
 }
 
-// addressOf is empty for a node that answers in none of the pods.
+// addressOf returns the address at which to reach a node. In the ACM it returns "" for a node that answers in none of the pods.
 func (a *clusterAgent) addressOf(n *client.Node) string {
 	if a.pods == nil {
 		return n.Address
@@ -77,7 +79,7 @@ func (a *clusterAgent) addressOf(n *client.Node) string {
 	return a.pods[n.ID]
 }
 
-// mayCall is client.MayCall for one call.
+// mayCall runs client.MayCall on the server at the address.
 func (a *clusterAgent) mayCall(ctx context.Context, address string, invalid ...any) error {
 	c := a.o.Secrets.Server(address)
 	defer c.Close()
@@ -86,11 +88,11 @@ func (a *clusterAgent) mayCall(ctx context.Context, address string, invalid ...a
 	return client.MayCall(ctx, c, invalid...)
 }
 
-// look asks the node at the address how it sees the cluster.
-func (a *clusterAgent) look(ctx context.Context, address string) (*client.Member, error) {
+// queryNode reads the state of the node at the address. It fails unless the node reports its view of the cluster.
+func (a *clusterAgent) queryNode(ctx context.Context, address string) (*client.Member, error) {
 	c := a.o.Secrets.Server(address)
 	defer c.Close()
-	m, err := ask(ctx, c, client.AskMember)
+	m, err := queryWithTimeout(ctx, c, client.AskMember)
 	if err == nil && m.View == nil {
 		err = errors.New(m.Failure)
 	}
@@ -100,8 +102,8 @@ func (a *clusterAgent) look(ctx context.Context, address string) (*client.Member
 	return m, nil
 }
 
-// tell sends a command to a server.
-func (a *clusterAgent) tell(ctx context.Context, address string, command ...any) error {
+// sendCommand sends a command to a server.
+func (a *clusterAgent) sendCommand(ctx context.Context, address string, command ...any) error {
 	c := a.o.Secrets.Server(address)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

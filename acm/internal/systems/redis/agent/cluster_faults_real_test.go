@@ -59,7 +59,7 @@ func TestAgentUnderFaults(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(p.dir, p.Pod(6))))
 	p.says(6, "cannot tell what is needed") // so the agent does nothing, as if it were dead
 	for _, i := range six {
-		require.NoError(t, (&clusterAgent{}).tell(t.Context(), p.server(i), "CLUSTER", "FORGET", id))
+		require.NoError(t, (&clusterAgent{}).sendCommand(t.Context(), p.server(i), "CLUSTER", "FORGET", id))
 	}
 	p.tell(6, false)
 	p.whole("the others know it again", []int{1, 1, 2}, seven...)
@@ -67,7 +67,7 @@ func TestAgentUnderFaults(t *testing.T) {
 	t.Log("a pod loses its disk, and the others forget its former node")
 	dead := p.sees(6).Self.ID
 	p.Kill(6)
-	wait.For(t, "the others to give it up", func() bool { return p.sees(0).Node(dead).Is("fail") })
+	wait.For(t, "the others to give it up", func() bool { return p.sees(0).Node(dead).HasFlag("fail") })
 	p.Wipe(6)
 	p.Start(6)
 	first.Await("FORGET")

@@ -10,46 +10,49 @@ import (
 	"assent.dev/assent/acm/internal/systems/redis/client"
 )
 
-// handOver lets the replica that is least behind take over from this pod's server and gives its address. Redis lets
-// clients wait until the replica has every write.
+// handOver lets the replica that is least behind take over from this pod's server, and returns that replica's address. Redis pauses
+// clients until the replica has every write.
 func (a *clusterAgent) handOver(ctx context.Context) (string, error) {
-	m, err := a.look(ctx, a.o.Server)
+	m, err := a.queryNode(ctx, a.o.Server)
 	if err != nil {
 		return "", err
 	}
-	if !m.View.Self.Serves() {
+	if !m.View.Self.IsMasterWithSlots() {
 		return "", agent.Waiting(a.o.Pod + " is no master")
 	}
-	a.locate(ctx)
-	candidate, err := a.candidate(ctx, m)
+	a.locateNodes(ctx)
+	candidate, err := a.bestReplica(ctx, m)
 	if err != nil {
 		return "", err
 	}
-	if err := a.tell(ctx, a.addressOf(candidate), "CLUSTER", "FAILOVER"); err != nil {
+	if err := a.sendCommand(ctx, a.addressOf(candidate), "CLUSTER", "FAILOVER"); err != nil {
 		return "", err
 	}
-	for began := a.o.Clock.Now(); a.o.Clock.Since(began) < failoverWithin; await.Sleep(ctx, a.o.Clock, lookEvery) {
-		if m, err = a.look(ctx, a.o.Server); err == nil && m.View.Self.Master != "" {
+	for began := a.o.Clock.Now(); a.o.Clock.Since(began) < failoverWithin; await.Sleep(ctx, a.o.Clock, pollInterval) {
+		m, err = a.queryNode(ctx, a.o.Server)
+		if err == nil && m.View.Self.Master != "" {
 			return candidate.Address, nil
 		}
 	}
 	return "", errors.Join(errors.New("the replica "+candidate.Address+" has not taken over"), err)
 }
 
-// candidate is the replica that has most of the master's data.
-func (a *clusterAgent) candidate(ctx context.Context, master *client.Member) (*client.Node, error) {
+// bestReplica returns the replica in sync that has most of the master's data, or an agent.Waiting if none is in sync.
+func (a *clusterAgent) bestReplica(ctx context.Context, master *client.Member) (*client.Node, error) {
 	var best *client.Node
 	var offset int64
 	for _, n := range master.View.Nodes {
-		if n.Master != master.View.Self.ID || n.Is("fail") || !n.Linked || a.addressOf(n) == "" {
+		isLiveReplica := n.Master == master.View.Self.ID && !n.HasFlag("fail") && n.Linked
+		if !isLiveReplica || a.addressOf(n) == "" {
 			continue
 		}
-		m, err := a.look(ctx, a.addressOf(n))
+		m, err := a.queryNode(ctx, a.addressOf(n))
 		if err != nil {
 			continue // it could not take over
 		}
 		if m.InSync(master.Server) && (best == nil || m.Offset > offset) {
-			best, offset = n, m.Offset
+			best = n
+			offset = m.Offset
 		}
 	}
 	if best == nil {
@@ -58,41 +61,42 @@ func (a *clusterAgent) candidate(ctx context.Context, master *client.Member) (*c
 	return best, nil
 }
 
-// leave has all other nodes forget this one, and resets it. Its data is gone then; others have it.
-func (a *clusterAgent) leave(ctx context.Context) (string, error) {
-	// What has begun must end, or the node would follow a master that does not know it.
+// leaveCluster makes all other nodes forget this one, and resets it. The reset deletes its data, which other nodes have.
+func (a *clusterAgent) leaveCluster(ctx context.Context) (string, error) {
+	// A removal that has begun must finish, or the node would follow a master that does not know it.
 	ctx = context.WithoutCancel(ctx)
-	m, err := a.look(ctx, a.o.Server)
+	m, err := a.queryNode(ctx, a.o.Server)
 	if err != nil {
 		return "", err
 	}
-	switch v := m.View; {
-	case v.Self.Serves():
+	switch {
+	case m.View.Self.IsMasterWithSlots():
 		return "", agent.Waiting(a.o.Pod + " has slots still")
-	case len(v.Nodes) == 1:
+	case len(m.View.Nodes) == 1:
 		return "", agent.Waiting(a.o.Pod + " is in no cluster")
 	}
-	others, err := a.toTell(ctx, m.View)
+	others, err := a.nodesToNotify(ctx, m.View)
 	if err != nil {
 		return "", err
 	}
 	var failed []error
 	for _, address := range others {
-		if err := a.tell(ctx, address, "CLUSTER", "FORGET", m.View.Self.ID); err != nil && !strings.Contains(err.Error(), "Unknown node") {
+		err := a.sendCommand(ctx, address, "CLUSTER", "FORGET", m.View.Self.ID)
+		if err != nil && !strings.Contains(err.Error(), "Unknown node") {
 			failed = append(failed, err)
 		}
 	}
 	if len(failed) > 0 {
 		return "", errors.Join(failed...)
 	}
-	return "the others have forgotten it", a.tell(ctx, a.o.Server, "CLUSTER", "RESET", "HARD")
+	return "the others have forgotten it", a.sendCommand(ctx, a.o.Server, "CLUSTER", "RESET", "HARD")
 }
 
-// toTell are the addresses of the nodes that have to forget this one. It is an error unless all calls of a removal would be allowed.
-func (a *clusterAgent) toTell(ctx context.Context, v *client.View) (others []string, err error) {
-	a.locate(ctx)
+// nodesToNotify returns the addresses of the nodes that have to forget this one. It fails unless the login may make all calls of a removal.
+func (a *clusterAgent) nodesToNotify(ctx context.Context, v *client.View) (others []string, err error) {
+	a.locateNodes(ctx)
 	for _, n := range v.Nodes {
-		if n == v.Self || n.Is("fail") {
+		if n == v.Self || n.HasFlag("fail") {
 			continue
 		}
 		if a.addressOf(n) == "" {

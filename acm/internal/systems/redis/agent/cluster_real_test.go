@@ -139,7 +139,7 @@ func (p *nodes) orphan() {
 	for i, m := range masters {
 		replicas := slices.DeleteFunc(slices.Clone(v.Nodes), func(n *client.Node) bool { return n.Master != m.ID })
 		if len(replicas) == 1 {
-			require.NoError(p.t, (&clusterAgent{}).tell(p.t.Context(), replicas[0].Address, "CLUSTER", "REPLICATE", masters[(i+1)%len(masters)].ID))
+			require.NoError(p.t, (&clusterAgent{}).sendCommand(p.t.Context(), replicas[0].Address, "CLUSTER", "REPLICATE", masters[(i+1)%len(masters)].ID))
 			return
 		}
 	}
@@ -247,7 +247,7 @@ func TestAClusterFormsAndItsNodesComeAndGo(t *testing.T) {
 
 	t.Run("a pod that lost its disk becomes a replica, whatever its index, and the dead node is forgotten", func(t *testing.T) {
 		master := 0
-		for !p.sees(master).Self.Serves() {
+		for !p.sees(master).Self.IsMasterWithSlots() {
 			master++
 		}
 		old := p.sees(master).Self.ID
@@ -255,7 +255,7 @@ func TestAClusterFormsAndItsNodesComeAndGo(t *testing.T) {
 		other := (master + 1) % 6
 		wait.For(t, "the others to give the dead master up", func() bool {
 			v := p.view(other)
-			return v != nil && v.Node(old) != nil && v.Node(old).Is("fail") && !v.Node(old).Serves()
+			return v != nil && v.Node(old) != nil && v.Node(old).HasFlag("fail") && !v.Node(old).IsMasterWithSlots()
 		})
 		p.Wipe(master)
 		p.Start(master)

@@ -11,7 +11,7 @@ import (
 func TestEachMasterHasItsShareOfTheSlots(t *testing.T) {
 	next := 0
 	for i := range 3 {
-		first, last := share(i, 3)
+		first, last := slotRange(i, 3)
 		require.Equal(t, next, first)
 		next = last + 1
 	}

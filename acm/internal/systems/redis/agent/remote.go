@@ -20,8 +20,8 @@ func ActWithSentinels(ctx context.Context, r agent.Remote, s agent.Sidecar, serv
 	return r.RunAction(ctx, s, agent.Actions{agent.TransferLeader: transfer})
 }
 
-// ActInCluster does from the ACM what the needs ask for. Joining stays with the agent, or with the chart's own script.
+// ActInCluster moves a master or removes a node, from the ACM. Joining is left to the agent, or to the chart's own script.
 func ActInCluster(ctx context.Context, r agent.Remote, s agent.Sidecar, servers []string) error {
 	a := &clusterAgent{o: ClusterOptions{Options: optionsOf(r, s, servers)}}
-	return r.RunAction(ctx, s, agent.Actions{agent.TransferLeader: a.handOver, agent.RemoveMember: a.leave})
+	return r.RunAction(ctx, s, agent.Actions{agent.TransferLeader: a.handOver, agent.RemoveMember: a.leaveCluster})
 }

@@ -16,12 +16,13 @@ func RunWithSentinels(ctx context.Context, o Options, sentinels []string) {
 	agent.Run(ctx, o.Loop, agent.Actions{agent.TransferLeader: transfer}.For(o.Pod), nil)
 }
 
-// watch finds the Sentinel that knows the newest master, and returns its address and its answer.
-func watch(ctx context.Context, secrets client.Secrets, name string, sentinels []string) (sentinel string, best *client.Watch, err error) {
+// newestSentinelView asks each Sentinel, and returns the address and the view of the one with the highest epoch.
+// It fails if none names a master.
+func newestSentinelView(ctx context.Context, secrets client.Secrets, name string, sentinels []string) (sentinel string, best *client.Watch, err error) {
 	failures := []error{errors.New("no Sentinel tells who is master")}
 	for _, address := range sentinels {
 		c := secrets.Sentinel(address)
-		seen, err := ask(ctx, c, func(ctx context.Context, c *client.Client) (*client.Watch, error) {
+		seen, err := queryWithTimeout(ctx, c, func(ctx context.Context, c *client.Client) (*client.Watch, error) {
 			return client.AskSentinel(ctx, c, name)
 		})
 		_ = c.Close() // it was only asked

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// clientsWait is for how long clients are held at most. No write depends on it: afterwards they are refused instead.
-	clientsWait = 5 * time.Second
-	// catchUpWithin is how long replicas may take to receive the last writes while clients are held.
+	// maxClientPause is how long writes are paused at most. No write depends on it: afterwards they are refused instead.
+	maxClientPause = 5 * time.Second
+	// catchUpWithin is how long replicas may take to receive the last writes while writes are paused.
 	catchUpWithin = 2 * time.Second
 	// handOverWithin bounds the wait for a failover. The Sentinels go on alone afterwards.
 	handOverWithin = 25 * time.Second
@@ -32,7 +32,7 @@ type handover struct {
 	// name that the Sentinels have for the master.
 	name       string
 	candidates []candidate
-	// pause is for how long clients are held. It also holds a Sentinel's PUBLISH and the PINGs behind that, so a long one would
+	// pause is how long writes are paused. That also blocks a Sentinel's PUBLISH and the PINGs behind it, so a long pause would
 	// start a failover of a master that takes writes again afterwards.
 	pause time.Duration
 }
@@ -44,9 +44,9 @@ type candidate struct {
 	client         *client.Client
 }
 
-// state is an error if another process answers by now.
-func (c candidate) state(ctx context.Context) (*client.Server, error) {
-	s, err := ask(ctx, c.client, client.AskServer)
+// readState reads the candidate's state. It fails if another process answers at its address by now.
+func (c candidate) readState(ctx context.Context) (*client.Server, error) {
+	s, err := queryWithTimeout(ctx, c.client, client.AskServer)
 	if err == nil && s.RunID() != c.runID {
 		return nil, errors.New("another server answers")
 	}
@@ -62,27 +62,27 @@ func (c candidate) notInSync() error {
 func handOver(ctx context.Context, o Options, sentinels []string) (string, error) {
 	h := &handover{o: o, own: o.Secrets.Server(o.Server)}
 	defer h.close()
-	if err := h.prepare(ctx, sentinels); err != nil {
+	if err := h.checkPreconditions(ctx, sentinels); err != nil {
 		return "", err
 	}
-	// What has begun should end, or nobody takes writes until the Sentinels notice.
+	// A handover that has begun should finish, or no server takes writes until the Sentinels notice.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), handOverWithin)
 	defer cancel()
-	defer h.own.ClientUnpause(context.WithoutCancel(ctx)) // should it fail, they are let go later
-	if err := h.holdClients(ctx); err != nil {
+	defer h.own.ClientUnpause(context.WithoutCancel(ctx)) // if this fails, the pause ends by its time-out
+	if err := h.pauseWrites(ctx); err != nil {
 		return "", err
 	}
-	if err := h.demote(ctx); err != nil {
-		return "", errors.Join(err, h.restore(ctx))
+	if err := h.demoteMaster(ctx); err != nil {
+		return "", errors.Join(err, h.restoreMaster(ctx))
 	}
 	next, err := h.failOver(ctx)
 	if err != nil {
 		return "", err
 	}
-	return next, h.follow(ctx, next)
+	return next, h.followNewMaster(ctx, next)
 }
 
-// close ignores errors: nothing is to be done about a connection that does not close.
+// close closes all clients. It ignores errors: nothing is to be done about a connection that does not close.
 func (h *handover) close() {
 	_ = h.own.Close()
 	if h.sentinel != nil {
@@ -93,28 +93,32 @@ func (h *handover) close() {
 	}
 }
 
-// prepare changes nothing. It sees that this server is the master for everybody, who may take over, and that the login may do it all.
-func (h *handover) prepare(ctx context.Context, sentinels []string) error {
+// checkPreconditions checks that this server and the Sentinels agree that it is the master, that the candidates are in sync, and that the
+// login may make all calls. It fills in h, and changes nothing on the servers.
+func (h *handover) checkPreconditions(ctx context.Context, sentinels []string) error {
 	var err error
-	if h.master, err = ask(ctx, h.own, client.AskServer); err != nil {
+	h.master, err = queryWithTimeout(ctx, h.own, client.AskServer)
+	if err != nil {
 		return fmt.Errorf("asking the pod's server: %w", err)
 	}
 	if !h.master.Master {
 		return agent.Waiting(h.o.Pod + " is no master")
 	}
-	sentinel, seen, err := watch(ctx, h.o.Secrets, cmp.Or(h.o.application, masterName), sentinels)
+	sentinel, seen, err := newestSentinelView(ctx, h.o.Secrets, cmp.Or(h.o.application, masterName), sentinels)
 	if err != nil {
 		return err
 	}
-	if !h.trusted(seen) {
+	if !h.sentinelConfirmsMaster(seen) {
 		return agent.Waiting("the Sentinels see another master, or something wrong with this one")
 	}
-	h.name, h.sentinel, h.pause = seen.Name, h.o.Secrets.Sentinel(sentinel), min(clientsWait, seen.DownAfter/2)
+	h.name = seen.Name
+	h.sentinel = h.o.Secrets.Sentinel(sentinel)
+	h.pause = min(maxClientPause, seen.DownAfter/2)
 	if err := h.findCandidates(ctx); err != nil {
 		return err
 	}
 	// Clients are not paused for a replica that is far behind.
-	if err := h.inSync(ctx, client.MaxLag); err != nil {
+	if err := h.checkCandidatesInSync(ctx, client.MaxLag); err != nil {
 		return err
 	}
 	return cmp.Or(
@@ -124,34 +128,38 @@ func (h *handover) prepare(ctx context.Context, sentinels []string) error {
 	)
 }
 
-// trusted says whether a Sentinel names this server as master, and has no failover under way.
-func (h *handover) trusted(seen *client.Watch) bool {
-	return seen.Calm() && seen.Names(h.master, h.o.Pod)
+// sentinelConfirmsMaster reports whether a Sentinel names this server as master, and has no failover under way.
+func (h *handover) sentinelConfirmsMaster(seen *client.Watch) bool {
+	return seen.SeesHealthyMaster() && seen.NamesAsMaster(h.master, h.o.Pod)
 }
 
+// findCandidates sets h.candidates to the replicas that the Sentinel might promote. It returns an agent.Waiting if there is none, or if
+// the ACM finds one of them in no pod.
 func (h *handover) findCandidates(ctx context.Context) error {
-	pods := h.o.locate(ctx, func(ctx context.Context, address string) (string, error) {
+	pods := h.o.addressesByID(ctx, func(ctx context.Context, address string) (string, error) {
 		c := h.o.Secrets.Server(address)
 		defer c.Close()
-		s, err := ask(ctx, c, client.AskServer)
+		s, err := queryWithTimeout(ctx, c, client.AskServer)
 		if err != nil {
 			return "", err
 		}
 		return s.RunID(), nil
 	})
-	// Others may have taken seconds to answer, and a replica may have come back since.
+	// Asking the pods may have taken seconds, and a replica may have come back since. So the Sentinel is asked again.
 	seen, err := client.AskSentinel(ctx, h.sentinel, h.name)
 	if err != nil {
 		return fmt.Errorf("listing the replicas: %w", err)
 	}
 	for _, address := range seen.Candidates {
-		c, at := candidate{address: address, runID: seen.RunIDs[address]}, address
+		c := candidate{address: address, runID: seen.RunIDs[address]}
+		dialAddress := address
 		if pods != nil {
-			if at = pods[c.runID]; at == "" {
+			dialAddress = pods[c.runID]
+			if dialAddress == "" {
 				return c.notInSync()
 			}
 		}
-		c.client = h.o.Secrets.Server(at)
+		c.client = h.o.Secrets.Server(dialAddress)
 		h.candidates = append(h.candidates, c)
 	}
 	if len(h.candidates) == 0 {
@@ -160,48 +168,51 @@ func (h *handover) findCandidates(ctx context.Context) error {
 	return nil
 }
 
-// inSync returns an agent.Waiting if any candidate lags by more than so many bytes. A Sentinel may choose any
+// checkCandidatesInSync returns an agent.Waiting if any candidate lags by more than so many bytes. A Sentinel may choose any
 // candidate, because its data is up to ten seconds old.
-func (h *handover) inSync(ctx context.Context, bytes int64) error {
+func (h *handover) checkCandidatesInSync(ctx context.Context, bytes int64) error {
 	for _, c := range h.candidates {
-		s, err := c.state(ctx)
+		s, err := c.readState(ctx)
 		if err != nil || s.Master {
 			return c.notInSync()
 		}
-		if lag, follows := s.Lag(h.master); !follows || lag > bytes {
+		lag, follows := s.Lag(h.master)
+		if !follows || lag > bytes {
 			return c.notInSync()
 		}
 	}
 	return nil
 }
 
-// holdClients lets everybody who writes wait, and then waits until every candidate has all writes.
-func (h *handover) holdClients(ctx context.Context) error {
+// pauseWrites pauses all writing clients, and then waits until every candidate has all writes.
+func (h *handover) pauseWrites(ctx context.Context) error {
 	if err := h.own.Do(ctx, "CLIENT", "PAUSE", h.pause.Milliseconds(), "WRITE").Err(); err != nil {
 		return fmt.Errorf("holding the clients: %w", err)
 	}
-	held, err := ask(ctx, h.own, client.AskServer)
+	paused, err := queryWithTimeout(ctx, h.own, client.AskServer)
 	if err != nil {
 		return fmt.Errorf("asking the pod's server: %w", err)
 	}
-	if !held.Master {
+	if !paused.Master {
 		return agent.Waiting(h.o.Pod + " is no master")
 	}
-	h.master = held
-	for began := h.o.Clock.Now(); ; await.Sleep(ctx, h.o.Clock, lookEvery) {
-		if err = h.inSync(ctx, 0); err == nil || h.o.Clock.Since(began) > catchUpWithin {
+	h.master = paused
+	for began := h.o.Clock.Now(); ; await.Sleep(ctx, h.o.Clock, pollInterval) {
+		err = h.checkCandidatesInSync(ctx, 0)
+		if err == nil || h.o.Clock.Since(began) > catchUpWithin {
 			return err
 		}
 	}
 }
 
-// demote makes the server refuse writes for good, as a replica of nobody. From a real replica it might fetch a full copy, over
-// writes that only it has. The pause may have run out, so the candidates are compared once more. Redis 6 has cut their links by now.
-func (h *handover) demote(ctx context.Context) error {
+// demoteMaster makes the server refuse writes permanently, as a replica of an address where nothing listens. From a real replica it might
+// fetch a full copy, over writes that only it has. The pause may have run out, so the candidates are compared once more. That uses offsets
+// alone, because Redis 6 has cut their links by now.
+func (h *handover) demoteMaster(ctx context.Context) error {
 	if err := h.own.Do(ctx, "REPLICAOF", "127.0.0.1", "0").Err(); err != nil {
 		return fmt.Errorf("demoting the master: %w", err)
 	}
-	demoted, err := ask(ctx, h.own, client.AskServer)
+	demoted, err := queryWithTimeout(ctx, h.own, client.AskServer)
 	if err != nil {
 		return fmt.Errorf("asking the pod's server: %w", err)
 	}
@@ -210,16 +221,22 @@ func (h *handover) demote(ctx context.Context) error {
 		return fmt.Errorf("reading the master's last offset: %w", err)
 	}
 	for _, c := range h.candidates {
-		if s, err := c.state(ctx); err != nil || s.Master || s.History != h.master.History || s.Offset < end {
+		s, err := c.readState(ctx)
+		if err != nil || s.Master {
+			return c.notInSync()
+		}
+		if s.History != h.master.History || s.Offset < end {
 			return c.notInSync()
 		}
 	}
 	return nil
 }
 
-// restore makes the server the master again. Call it only while no request for a failover can still arrive.
-func (h *handover) restore(ctx context.Context) error {
-	if seen, err := client.AskSentinel(ctx, h.sentinel, h.name); err == nil && !h.trusted(seen) || h.promoted(ctx) != "" {
+// restoreMaster makes the server the master again, unless a failover has begun. Call it only while no request for a failover can still arrive.
+func (h *handover) restoreMaster(ctx context.Context) error {
+	seen, err := client.AskSentinel(ctx, h.sentinel, h.name)
+	sentinelDisagrees := err == nil && !h.sentinelConfirmsMaster(seen)
+	if sentinelDisagrees || h.promotedCandidate(ctx) != "" {
 		return nil // somebody else has begun a failover
 	}
 	if err := h.own.Do(ctx, "REPLICAOF", "NO", "ONE").Err(); err != nil {
@@ -235,39 +252,41 @@ const leftToSentinels = "writes may be refused until the Sentinels fail over by 
 // failOver asks for a new master, and waits for it. A request without an answer is never repeated, and the master is not restored
 // after it: it may still arrive, and would then replace a master that takes writes.
 func (h *handover) failOver(ctx context.Context) (string, error) {
-	asked := h.sentinel.Do(ctx, "SENTINEL", "FAILOVER", h.name).Err()
-	if client.Refused(asked) && !strings.HasPrefix(asked.Error(), "INPROG") {
-		return "", errors.Join(fmt.Errorf("asking for a failover: %w", asked), h.restore(ctx))
+	requestErr := h.sentinel.Do(ctx, "SENTINEL", "FAILOVER", h.name).Err()
+	if client.IsServerError(requestErr) && !strings.HasPrefix(requestErr.Error(), "INPROG") {
+		return "", errors.Join(fmt.Errorf("asking for a failover: %w", requestErr), h.restoreMaster(ctx))
 	}
-	for ; ctx.Err() == nil; await.Sleep(ctx, h.o.Clock, lookEvery) {
-		if next := h.promoted(ctx); next != "" {
+	for ; ctx.Err() == nil; await.Sleep(ctx, h.o.Clock, pollInterval) {
+		if next := h.promotedCandidate(ctx); next != "" {
 			return next, nil
 		}
-		if seen, err := client.AskSentinel(ctx, h.sentinel, h.name); err == nil && asked == nil && h.trusted(seen) {
-			return "", errors.Join(errors.New("the Sentinel has given the failover up"), h.restore(ctx))
+		seen, err := client.AskSentinel(ctx, h.sentinel, h.name)
+		if err == nil && requestErr == nil && h.sentinelConfirmsMaster(seen) {
+			return "", errors.Join(errors.New("the Sentinel has given the failover up"), h.restoreMaster(ctx))
 		}
 	}
-	return "", fmt.Errorf("%s; waiting for a new master: %w", leftToSentinels, cmp.Or(asked, ctx.Err()))
+	return "", fmt.Errorf("%s; waiting for a new master: %w", leftToSentinels, cmp.Or(requestErr, ctx.Err()))
 }
 
-// promoted is the address of the candidate that has become master; empty if none has.
-func (h *handover) promoted(ctx context.Context) string {
+// promotedCandidate returns the address of the candidate that has become master, or "" if none has.
+func (h *handover) promotedCandidate(ctx context.Context) string {
 	for _, c := range h.candidates {
-		if s, err := c.state(ctx); err == nil && s.Master {
+		if s, err := c.readState(ctx); err == nil && s.Master {
 			return c.address
 		}
 	}
 	return ""
 }
 
-// follow points this server at the next master; the Sentinels would take their failover-timeout. Its clients have to ask anew who
-// is master.
-func (h *handover) follow(ctx context.Context, next string) error {
+// followNewMaster points this server at the next master, which the Sentinels would do only after their failover-timeout. It then disconnects
+// the server's clients, so that they look the master up again.
+func (h *handover) followNewMaster(ctx context.Context, next string) error {
 	host, port, err := net.SplitHostPort(next)
 	if err != nil {
 		return fmt.Errorf("reading the new master's address: %w", err)
 	}
-	if err = h.own.Do(ctx, "REPLICAOF", host, port).Err(); err != nil {
+	err = h.own.Do(ctx, "REPLICAOF", host, port).Err()
+	if err != nil {
 		err = fmt.Errorf("following %s: %w", next, err)
 	} else if err := h.own.ConfigRewrite(ctx).Err(); err != nil {
 		h.o.Log.Warn("the server will not remember whom it follows when its container restarts", "error", err.Error())

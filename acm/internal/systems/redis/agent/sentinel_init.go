@@ -68,17 +68,18 @@ func Init(ctx context.Context, o InitOptions) error {
 		return err
 	}
 	s.begins = all["redis-begins"] == "true"
-	if s.former, s.ran, err = formerMaster(filepath.Join(o.Dir, serverFile)); err != nil {
+	s.formerMaster, s.hasRun, err = formerMaster(filepath.Join(o.Dir, serverFile))
+	if err != nil {
 		return err
 	}
-	s.data = hasData(o.Dir)
+	s.hasData = hasData(o.Dir)
 	for began := o.Clock.Now(); ; {
 		s.waited = o.Clock.Since(began)
-		s.ask(ctx, o)
-		master, wait := s.master()
+		s.askSentinels(ctx, o)
+		master, wait := s.chooseMaster()
 		if wait == "" {
 			o.Log.Info("the server starts", "master", master, "itself", master == s.own)
-			return o.write(master, s.own)
+			return o.writeConfigs(master, s.own)
 		}
 		o.Log.Info("the server does not start yet", "why", wait)
 		if !await.Sleep(ctx, o.Clock, askEvery) {
@@ -90,32 +91,33 @@ func Init(ctx context.Context, o InitOptions) error {
 // situation is what is known before a server starts. Addresses have a port.
 type situation struct {
 	own, first string
-	// ran: the server has run before, as a replica of former, or as master when that is empty. data: it has some.
-	ran, data bool
-	former    string
-	// begins: no pod of the application has ever been available.
+	// hasRun is true if the server has run before, and hasData if it has data on disk.
+	hasRun, hasData bool
+	// formerMaster is the master that it followed last; empty if it was the master itself.
+	formerMaster string
+	// begins is true if no pod of the application has ever been available.
 	begins bool
 	waited time.Duration
-	// named is the master that the Sentinels name, if any. replicas counts all its replicas, candidates those that
+	// namedMaster is the master that the Sentinels name, if any. replicas counts all its replicas, candidates those that
 	// could take over.
-	named                string
+	namedMaster          string
 	replicas, candidates int
 }
 
-// master is whom the server follows: another one, or itself. While that cannot be told there is a reason to wait.
-func (s *situation) master() (address, wait string) {
+// chooseMaster returns the address of the master, which may be the server's own. If it cannot choose yet, it returns the reason to wait.
+func (s *situation) chooseMaster() (address, wait string) {
 	switch {
-	case s.named != "" && s.named != s.own:
-		return s.named, ""
-	case s.named != "" && s.candidates > 0 && (s.waited < takeOverWithin || !s.data):
+	case s.namedMaster != "" && s.namedMaster != s.own:
+		return s.namedMaster, ""
+	case s.namedMaster != "" && s.candidates > 0 && (s.waited < takeOverWithin || !s.hasData):
 		return "", "the Sentinels still name it as master; a replica is to take over"
-	case s.named != "" && s.replicas > 0 && !s.data:
+	case s.namedMaster != "" && s.replicas > 0 && !s.hasData:
 		return "", "it is the master and its data is gone, which replicas may still have: start them, or delete redis.conf everywhere to start over"
-	case s.named != "":
+	case s.namedMaster != "":
 		return s.own, ""
-	case s.ran && s.former != "":
-		return s.former, ""
-	case s.ran:
+	case s.hasRun && s.formerMaster != "":
+		return s.formerMaster, ""
+	case s.hasRun:
 		return s.own, ""
 	case s.begins:
 		return s.first, ""
@@ -123,15 +125,19 @@ func (s *situation) master() (address, wait string) {
 	return "", "no Sentinel tells who is master"
 }
 
-// ask asks the Sentinels.
-func (s *situation) ask(ctx context.Context, o InitOptions) {
-	s.named, s.replicas, s.candidates = "", 0, 0
-	if _, seen, err := watch(ctx, o.Secrets, masterName, o.Sentinels); err == nil {
-		s.named, s.replicas, s.candidates = seen.Address, seen.Listed, len(seen.Candidates)
+// askSentinels updates the master that the Sentinels name, and its replicas. Without an answer it clears them.
+func (s *situation) askSentinels(ctx context.Context, o InitOptions) {
+	s.namedMaster = ""
+	s.replicas = 0
+	s.candidates = 0
+	if _, seen, err := newestSentinelView(ctx, o.Secrets, masterName, o.Sentinels); err == nil {
+		s.namedMaster = seen.Address
+		s.replicas = seen.Listed
+		s.candidates = len(seen.Candidates)
 	}
 }
 
-// formerMaster reads whom the server followed last. Sentinels have that written down whenever it changes.
+// formerMaster reads from redis.conf which master the server followed last. Sentinels make the server rewrite that file at each change.
 func formerMaster(file string) (address string, ran bool, err error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -148,7 +154,7 @@ func formerMaster(file string) (address string, ran bool, err error) {
 	return address, true, nil
 }
 
-// hasData says whether Redis has written an append-only file or a snapshot.
+// hasData reports whether Redis has written an append-only file or a snapshot.
 func hasData(dir string) bool {
 	for _, name := range []string{"appendonlydir", "appendonly.aof", "dump.rdb"} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
@@ -158,8 +164,8 @@ func hasData(dir string) bool {
 	return false
 }
 
-// write writes both files. The Sentinel's keeps what that has learned.
-func (o *InitOptions) write(master, own string) error {
+// writeConfigs writes redis.conf and sentinel.conf. The latter keeps what the Sentinel has learned.
+func (o *InitOptions) writeConfigs(master, own string) error {
 	host, port, err := net.SplitHostPort(master)
 	if err != nil {
 		return fmt.Errorf("reading the master's address: %w", err)
@@ -175,12 +181,13 @@ func (o *InitOptions) write(master, own string) error {
 	}
 	return errors.Join(
 		writeLines(filepath.Join(o.Dir, serverFile), server),
-		writeLines(file, o.sentinel(strings.Split(strings.TrimSpace(string(learned)), "\n"), host, port)),
+		writeLines(file, o.sentinelConfig(strings.Split(strings.TrimSpace(string(learned)), "\n"), host, port)),
 	)
 }
 
-// sentinel are the lines of sentinel.conf: what is set here, and of the former ones those that nothing here sets.
-func (o *InitOptions) sentinel(learned []string, host, port string) []string {
+// sentinelConfig returns the lines of sentinel.conf: those that are set here, and the learned ones that nothing here sets.
+// A Sentinel that does not vote gets no lines about the master.
+func (o *InitOptions) sentinelConfig(learned []string, host, port string) []string {
 	id := sha1.Sum(fmt.Appendf(nil, "%s %d", o.First, o.Index)) //nolint:gosec // as above
 	// The ID belongs to the index, so that a Sentinel on a new disk takes the place of the old one.
 	lines := []string{
@@ -195,10 +202,11 @@ func (o *InitOptions) sentinel(learned []string, host, port string) []string {
 		learned = slices.DeleteFunc(learned, func(l string) bool { return slices.Contains(lines, l) || slices.Contains(o.Settings, l) })
 		return slices.Concat(lines, learned, o.Settings)
 	}
-	return append(lines, slices.DeleteFunc(slices.Clone(o.Settings), func(l string) bool {
+	isMasterSetting := func(l string) bool {
 		words := strings.Fields(l)
 		return len(words) > 2 && words[0] == "sentinel" && words[2] == masterName
-	})...)
+	}
+	return append(lines, slices.DeleteFunc(slices.Clone(o.Settings), isMasterSetting)...)
 }
 
 func writeLines(file string, lines []string) error {

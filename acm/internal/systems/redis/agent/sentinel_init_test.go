@@ -19,16 +19,16 @@ func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
 		"the first pods follow the first one":                         {situation{begins: true}, first, ""},
 		"which is master itself":                                      {situation{begins: true, first: own}, own, ""},
 		"later it has no special part":                                {situation{first: own}, "", "no Sentinel tells"},
-		"nor when its disk is new":                                    {situation{first: own, named: other}, other, ""},
-		"the Sentinels' word counts":                                  {situation{named: other, ran: true, former: another, data: true, begins: true}, other, ""},
-		"a replica goes on as one when nobody answers":                {situation{ran: true, former: other, data: true}, other, ""},
-		"and a master as one":                                         {situation{ran: true, data: true}, own, ""},
-		"a master that was stopped leaves it to its replicas":         {situation{named: own, ran: true, data: true, replicas: 2, candidates: 2}, "", "take over"},
-		"but not for ever":                                            {situation{named: own, data: true, replicas: 2, candidates: 2, waited: takeOverWithin}, own, ""},
-		"unless its data is gone":                                     {situation{named: own, replicas: 2, candidates: 2, waited: time.Hour}, "", "take over"},
-		"which replicas that are down may have":                       {situation{named: own, replicas: 2, waited: time.Hour}, "", "its data is gone"},
-		"alone it begins again":                                       {situation{named: own, data: true, replicas: 2}, own, ""},
-		"and so it does when the Sentinels were first and nobody ran": {situation{named: own, begins: true}, own, ""},
+		"nor when its disk is new":                                    {situation{first: own, namedMaster: other}, other, ""},
+		"the Sentinels' word counts":                                  {situation{namedMaster: other, hasRun: true, formerMaster: another, hasData: true, begins: true}, other, ""},
+		"a replica goes on as one when nobody answers":                {situation{hasRun: true, formerMaster: other, hasData: true}, other, ""},
+		"and a master as one":                                         {situation{hasRun: true, hasData: true}, own, ""},
+		"a master that was stopped leaves it to its replicas":         {situation{namedMaster: own, hasRun: true, hasData: true, replicas: 2, candidates: 2}, "", "take over"},
+		"but not for ever":                                            {situation{namedMaster: own, hasData: true, replicas: 2, candidates: 2, waited: takeOverWithin}, own, ""},
+		"unless its data is gone":                                     {situation{namedMaster: own, replicas: 2, candidates: 2, waited: time.Hour}, "", "take over"},
+		"which replicas that are down may have":                       {situation{namedMaster: own, replicas: 2, waited: time.Hour}, "", "its data is gone"},
+		"alone it begins again":                                       {situation{namedMaster: own, hasData: true, replicas: 2}, own, ""},
+		"and so it does when the Sentinels were first and nobody ran": {situation{namedMaster: own, begins: true}, own, ""},
 	} {
 		t.Run(what, func(t *testing.T) {
 			s := c.situation
@@ -36,7 +36,7 @@ func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
 			if s.first == "" {
 				s.first = first
 			}
-			master, wait := s.master()
+			master, wait := s.chooseMaster()
 			require.Equal(t, c.master, master)
 			require.Contains(t, wait, c.wait)
 			require.Equal(t, c.wait == "", wait == "")
@@ -47,7 +47,7 @@ func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
 // An empty redis.conf would start a replica as master. A second name of a file shows whether it was written in place.
 func TestInitNeverLeavesAFileHalfWritten(t *testing.T) {
 	o := InitOptions{Host: "redis-1", First: "redis-0", Index: 1, Voters: 3, Dir: t.TempDir()}
-	require.NoError(t, o.write("redis-0:6379", "redis-1:6379"))
+	require.NoError(t, o.writeConfigs("redis-0:6379", "redis-1:6379"))
 	was := map[string][]byte{}
 	for _, name := range []string{serverFile, sentinelFile} {
 		file := filepath.Join(o.Dir, name)
@@ -57,7 +57,7 @@ func TestInitNeverLeavesAFileHalfWritten(t *testing.T) {
 		was[file+".link"] = text
 	}
 	o.Settings = []string{"sentinel down-after-milliseconds redis 5000"}
-	require.NoError(t, o.write("redis-2:6379", "redis-1:6379"))
+	require.NoError(t, o.writeConfigs("redis-2:6379", "redis-1:6379"))
 	for link, want := range was {
 		text, err := os.ReadFile(link)
 		require.NoError(t, err)
@@ -74,7 +74,7 @@ func TestSentinelsKeepWhatTheyLearnedAndSettingsHold(t *testing.T) {
 		require.NoError(t, err)
 		return string(text)
 	}
-	require.NoError(t, o.write("redis-0:6379", "redis-1:6379"))
+	require.NoError(t, o.writeConfigs("redis-0:6379", "redis-1:6379"))
 	require.Contains(t, read(serverFile), "replicaof redis-0 6379\n")
 	first := read(sentinelFile)
 	require.Contains(t, first, "sentinel monitor redis redis-0 6379 2\n")
@@ -87,7 +87,7 @@ func TestSentinelsKeepWhatTheyLearnedAndSettingsHold(t *testing.T) {
 	learned := strings.Replace(first, "redis-0 6379", "redis-2 6379", 1) + "sentinel known-replica redis redis-0 6379\n"
 	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, sentinelFile), []byte(learned), 0o600))
 	o.Settings = []string{"sentinel down-after-milliseconds redis 9000"}
-	require.NoError(t, o.write("redis-1:6379", "redis-1:6379"))
+	require.NoError(t, o.writeConfigs("redis-1:6379", "redis-1:6379"))
 	require.NotContains(t, read(serverFile), "replicaof")
 	second := read(sentinelFile)
 	require.Equal(t, 1, strings.Count(second, "sentinel monitor"))
@@ -97,7 +97,7 @@ func TestSentinelsKeepWhatTheyLearnedAndSettingsHold(t *testing.T) {
 	require.Equal(t, 1, strings.Count(second, "myid"))
 
 	o.Index, o.Settings = 3, append(o.Settings, "bind 10.0.0.3")
-	fourth := strings.Join(o.sentinel(nil, "redis-0", "6379"), "\n")
+	fourth := strings.Join(o.sentinelConfig(nil, "redis-0", "6379"), "\n")
 	require.Contains(t, fourth, "bind 10.0.0.3")
 	require.NotContains(t, fourth, "monitor", "a fourth one does not vote")
 	require.NotContains(t, fourth, "9000", "nor may anything be said of a master that it does not know")

@@ -114,7 +114,7 @@ func (p *pods) master() int {
 		for _, address := range p.sentinels() {
 			c := client.Secrets{}.Sentinel(address)
 			w, err := client.AskSentinel(p.t.Context(), c, "redis")
-			if err == nil && w.Calm() && len(w.Others) == 2 && w.Listed == 2 && len(w.Candidates) == 2 {
+			if err == nil && w.SeesHealthyMaster() && len(w.Others) == 2 && w.Listed == 2 && len(w.Candidates) == 2 {
 				names[w.Address]++
 			}
 			_ = c.Close()
@@ -274,6 +274,6 @@ func TestASentinelThatWatchesNothingIsNamedWithThatReason(t *testing.T) {
 	c := client.Secrets{}.Sentinel(address)
 	defer func() { _ = c.Close() }()
 	wait.For(t, "the Sentinel to drop its master", func() bool { return c.Do(t.Context(), "SENTINEL", "REMOVE", masterName).Err() == nil })
-	_, _, err := watch(t.Context(), client.Secrets{}, masterName, []string{address})
+	_, _, err := newestSentinelView(t.Context(), client.Secrets{}, masterName, []string{address})
 	require.EqualError(t, err, "no Sentinel tells who is master\n"+address+": it watches no master")
 }

@@ -31,16 +31,16 @@ var (
 	errLength  = errors.New("answers with a length that is no number")
 )
 
-// bounded follows the replies as they are read, and withholds one that is too large. The library allocates whatever length a reply
-// declares.
-func bounded(conn net.Conn, allowance *atomic.Pointer[memory.Allowance]) net.Conn {
-	r := &replies{}
+// limitReplies returns a connection that fails on a reply that is too large, before the library reads it. The library allocates whatever
+// length a reply declares.
+func limitReplies(conn net.Conn, allowance *atomic.Pointer[memory.Allowance]) net.Conn {
+	r := &replyScanner{}
 	return bound.Conn(conn, func(data []byte) error { return r.scan(data, allowance.Load()) })
 }
 
-// replies is where a stream of RESP stands. Each value begins with a line, whose first byte is its type (Redis' protocol
+// replyScanner tracks the position in a stream of RESP. Each value begins with a line, whose first byte is its type (Redis' protocol
 // specification). RESP3's types count too: the library reads them whichever version was asked for.
-type replies struct {
+type replyScanner struct {
 	// header is the beginning of the present line, and bulk is how many bytes of a string are still to come.
 	header []byte
 	bulk   int
@@ -49,21 +49,29 @@ type replies struct {
 	cost int
 }
 
-func (r *replies) scan(data []byte, allowance *memory.Allowance) error {
+// scan consumes the next bytes from the server, and fails if the current reply exceeds a limit.
+func (r *replyScanner) scan(data []byte, allowance *memory.Allowance) error {
 	for len(data) > 0 {
 		if r.bulk > 0 {
 			n := min(r.bulk, len(data))
-			if r.bulk, data = r.bulk-n, data[n:]; r.bulk == 0 {
-				r.ended()
+			r.bulk -= n
+			data = data[n:]
+			if r.bulk == 0 {
+				r.endValue()
 			}
 			continue
 		}
-		line, rest, whole := bytes.Cut(data, []byte("\n"))
-		r.header, data = append(r.header, line[:min(len(line), longestHeader+1-len(r.header))]...), rest
-		if err := r.spend(len(line), allowance); err != nil || !whole {
+		line, afterLine, isWholeLine := bytes.Cut(data, []byte("\n"))
+		data = afterLine
+		room := longestHeader + 1 - len(r.header) // one byte more shows that the line is too long for a header
+		r.header = append(r.header, line[:min(len(line), room)]...)
+		if err := r.chargeBytes(len(line), allowance); err != nil {
 			return err
 		}
-		if err := r.begin(allowance); err != nil {
+		if !isWholeLine {
+			return nil
+		}
+		if err := r.beginValue(allowance); err != nil {
 			return err
 		}
 		r.header = r.header[:0]
@@ -71,10 +79,10 @@ func (r *replies) scan(data []byte, allowance *memory.Allowance) error {
 	return nil
 }
 
-// begin takes a whole line.
-func (r *replies) begin(allowance *memory.Allowance) error {
+// beginValue handles the complete first line of a value, and charges for the length that it declares.
+func (r *replyScanner) beginValue(allowance *memory.Allowance) error {
 	if len(r.header) == 0 || !bytes.ContainsAny(r.header[:1], "$!=*~>%|") {
-		r.ended()
+		r.endValue()
 		return nil
 	}
 	n, err := strconv.Atoi(string(bytes.TrimSuffix(r.header[1:], []byte("\r"))))
@@ -84,32 +92,34 @@ func (r *replies) begin(allowance *memory.Allowance) error {
 	case n > maxReply:
 		return errTooLong
 	case n < 0: // nil
-		r.ended()
+		r.endValue()
 		return nil
 	}
 	switch r.header[0] {
 	case '$', '!', '=':
 		r.bulk = n + len("\r\n")
-		return r.spend(n, allowance)
+		return r.chargeBytes(n, allowance)
 	case '%':
 		n *= 2
 	case '|': // attributes, and then the value that they are about
 		n = 2*n + 1
 	}
 	if n == 0 {
-		r.ended()
+		r.endValue()
 		return nil
 	}
-	if r.open = append(r.open, n); len(r.open) > maxDepth {
+	r.open = append(r.open, n)
+	if len(r.open) > maxDepth {
 		return errTooDeep
 	}
-	return r.spend(n*costOfElement, allowance)
+	return r.chargeBytes(n*costOfElement, allowance)
 }
 
-// ended notes the end of a value, which may be that of the arrays around it, and of the reply.
-func (r *replies) ended() {
+// endValue records the end of a value. That may also end the arrays around it, and the reply.
+func (r *replyScanner) endValue() {
 	for last := len(r.open) - 1; last >= 0; last-- {
-		if r.open[last]--; r.open[last] > 0 {
+		r.open[last]--
+		if r.open[last] > 0 {
 			return
 		}
 		r.open = r.open[:last]
@@ -117,31 +127,33 @@ func (r *replies) ended() {
 	r.cost = 0
 }
 
-func (r *replies) spend(bytes int, allowance *memory.Allowance) error {
-	if r.cost += bytes; r.cost > maxReply {
+// chargeBytes adds to the cost of the current reply, and charges the collection's memory allowance.
+func (r *replyScanner) chargeBytes(bytes int, allowance *memory.Allowance) error {
+	r.cost += bytes
+	if r.cost > maxReply {
 		return errTooLong
 	}
 	return allowance.Spend(bytes)
 }
 
-// charging tells a client's connections, which outlive a collection, whose allowance they spend.
-type charging struct {
-	discreet
+// allowanceHook passes the current collection's memory allowance to a client's connections, which outlive a collection.
+type allowanceHook struct {
+	redactingHook
 	allowance atomic.Pointer[memory.Allowance]
-	// command is the context of the latest one. The library dials with another.
+	// command is the context of the latest command. The library dials with another context.
 	command atomic.Pointer[context.Context]
 }
 
 // ProcessHook notes the allowance of the command's collection.
-func (c *charging) ProcessHook(next goredis.ProcessHook) goredis.ProcessHook {
+func (c *allowanceHook) ProcessHook(next goredis.ProcessHook) goredis.ProcessHook {
 	return func(ctx context.Context, command goredis.Cmder) error {
 		c.allowance.Store(memory.AllowanceOf(ctx))
 		c.command.Store(&ctx)
-		return c.discreet.ProcessHook(next)(ctx, command)
+		return c.redactingHook.ProcessHook(next)(ctx, command)
 	}
 }
 
-// textOf is a command's reply that will be split into lines and words.
+// textOf returns a command's reply, and charges the memory allowance for splitting it into lines and words.
 func textOf(ctx context.Context, command *goredis.StringCmd) (string, error) {
 	reply, err := command.Result()
 	if err != nil {

@@ -50,12 +50,12 @@ func TestBounds(t *testing.T) {
 		})
 	}
 	t.Run("size", func(t *testing.T) {
-		require.NoError(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", maxReply-2)+"\r\n"), nil))
-		require.ErrorIs(t, (&replies{}).scan([]byte("+"+strings.Repeat("x", maxReply-1)+"\r\n"), nil), errTooLong)
+		require.NoError(t, (&replyScanner{}).scan([]byte("+"+strings.Repeat("x", maxReply-2)+"\r\n"), nil))
+		require.ErrorIs(t, (&replyScanner{}).scan([]byte("+"+strings.Repeat("x", maxReply-1)+"\r\n"), nil), errTooLong)
 	})
 	t.Run("nesting", func(t *testing.T) {
-		require.NoError(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", maxDepth)+":1\r\n"), nil))
-		require.ErrorIs(t, (&replies{}).scan([]byte(strings.Repeat("*1\r\n", maxDepth+1)), nil), errTooDeep)
+		require.NoError(t, (&replyScanner{}).scan([]byte(strings.Repeat("*1\r\n", maxDepth)+":1\r\n"), nil))
+		require.ErrorIs(t, (&replyScanner{}).scan([]byte(strings.Repeat("*1\r\n", maxDepth+1)), nil), errTooDeep)
 	})
 	t.Run("lists", func(t *testing.T) {
 		view := func(nodes, ranges int) error {
@@ -83,7 +83,7 @@ func TestBounds(t *testing.T) {
 		require.ErrorContains(t, client.Do(ctx, "info").Err(), "in one collection")
 	})
 	t.Run("a connection has any number of replies", func(t *testing.T) {
-		r, reply := &replies{}, "*3\r\n$-1\r\n*0\r\n*2\r\n:1\r\n$1000000\r\n"+strings.Repeat("*\n", 500000)+"\r\n"
+		r, reply := &replyScanner{}, "*3\r\n$-1\r\n*0\r\n*2\r\n:1\r\n$1000000\r\n"+strings.Repeat("*\n", 500000)+"\r\n"
 		require.NoError(t, r.scan([]byte(strings.Repeat(reply, 20)), nil))
 		require.Empty(t, r.open)
 	})
@@ -95,7 +95,7 @@ func FuzzReplies(f *testing.F) {
 		f.Add([]byte(seed), uint8(3))
 	}
 	f.Fuzz(func(t *testing.T, stream []byte, size uint8) {
-		whole, cut := &replies{}, &replies{}
+		whole, cut := &replyScanner{}, &replyScanner{}
 		want := whole.scan(stream, nil)
 		var got error
 		for part := range slices.Chunk(stream, int(size)+1) {

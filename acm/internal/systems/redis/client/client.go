@@ -1,4 +1,4 @@
-// Package client asks Redis servers and their Sentinels how they are. The collector and the agent share it.
+// Package client reads the state of Redis servers and their Sentinels. The collector and the agent share it.
 package client
 
 import (
@@ -19,26 +19,27 @@ import (
 // Client of one server or Sentinel. It tries everything once and gives up when the context ends.
 type Client = goredis.Client
 
-// Secrets are what servers and Sentinels want to see: the keys username and password, sentinel-username and
+// Secrets are the credentials for servers and Sentinels: the keys username and password, sentinel-username and
 // sentinel-password, and ca.crt, tls.crt and tls.key for encrypted connections to both. Namespace is that of the pods.
 type Secrets struct {
 	credentials.Folder
 	Namespace string
 }
 
-// Server makes a client of the Redis server at the address.
-func (s Secrets) Server(address string) *Client { return s.client(address, "") }
+// Server returns a new client of the Redis server at the address.
+func (s Secrets) Server(address string) *Client { return s.newClient(address, "") }
 
-// Sentinel makes a client of the Sentinel at the address.
-func (s Secrets) Sentinel(address string) *Client { return s.client(address, "sentinel-") }
+// Sentinel returns a new client of the Sentinel at the address.
+func (s Secrets) Sentinel(address string) *Client { return s.newClient(address, "sentinel-") }
 
-// quiet: whatever fails comes back as an error, and the library would write it to standard error as well.
-var quiet = sync.OnceFunc(logging.Disable)
+// disableLibraryLog keeps the library from writing failures to standard error. It also returns each of them as an error.
+var disableLibraryLog = sync.OnceFunc(logging.Disable)
 
-func (s Secrets) client(address, prefix string) *Client {
-	quiet()
+// newClient returns a client that logs in with the keys PREFIXusername and PREFIXpassword.
+func (s Secrets) newClient(address, prefix string) *Client {
+	disableLibraryLog()
 	address = Bracketed(address)
-	hook := &charging{}
+	hook := &allowanceHook{}
 	c := goredis.NewClient(&goredis.Options{
 		Addr: address, DialerRetries: 1, MaxRetries: -1, ContextTimeoutEnabled: true, Protocol: 2, DisableIdentity: true,
 		ReadTimeout: ask.MaxTimeout, // the library's default would end a longer timeout_seconds early
@@ -50,7 +51,7 @@ func (s Secrets) client(address, prefix string) *Client {
 			if err != nil {
 				return nil, err
 			}
-			return bounded(conn, &hook.allowance), nil
+			return limitReplies(conn, &hook.allowance), nil
 		},
 		MaintNotificationsConfig:   &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 		CredentialsProviderContext: func(context.Context) (string, string, error) { return s.To(address).Login(prefix) },
@@ -59,8 +60,8 @@ func (s Secrets) client(address, prefix string) *Client {
 	return c
 }
 
-// Bracketed writes an address with a port as the rest of the world does. Redis puts no brackets around IPv6, and reads
-// it from the last colon on (cluster.c, clusterLoadConfig); so does whoever puts $(POD_IP):6379 into a manifest.
+// Bracketed puts brackets around the IPv6 host of an address with a port. Redis writes none, and takes the port from the last colon
+// (cluster.c, clusterLoadConfig). A manifest with $(POD_IP):6379 has none either.
 func Bracketed(address string) string {
 	colon := strings.LastIndexByte(address, ':')
 	if colon < 0 || strings.HasPrefix(address, "[") {
@@ -69,19 +70,19 @@ func Bracketed(address string) string {
 	return net.JoinHostPort(address[:colon], address[colon+1:])
 }
 
-// discreet leaves out of errors what a command was given: old Sentinels do not know AUTH and repeat the password.
-type discreet struct{}
+// redactingHook removes a command's arguments from errors. Old Sentinels do not know AUTH, and repeat the password in their error.
+type redactingHook struct{}
 
 // DialHook changes nothing.
-func (discreet) DialHook(next goredis.DialHook) goredis.DialHook { return next }
+func (redactingHook) DialHook(next goredis.DialHook) goredis.DialHook { return next }
 
 // ProcessPipelineHook changes nothing: nothing here uses pipelines.
-func (discreet) ProcessPipelineHook(next goredis.ProcessPipelineHook) goredis.ProcessPipelineHook {
+func (redactingHook) ProcessPipelineHook(next goredis.ProcessPipelineHook) goredis.ProcessPipelineHook {
 	return next
 }
 
-// ProcessHook cuts the arguments off.
-func (discreet) ProcessHook(next goredis.ProcessHook) goredis.ProcessHook {
+// ProcessHook cuts the arguments off the command's error.
+func (redactingHook) ProcessHook(next goredis.ProcessHook) goredis.ProcessHook {
 	return func(ctx context.Context, command goredis.Cmder) error {
 		err := next(ctx, command)
 		if err == nil {

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +25,7 @@ type Member struct {
 
 // View is the cluster as one of its nodes sees it. Others may see it otherwise for a while.
 type View struct {
-	// OK says that the node takes requests: it knows who has every slot, and reaches most masters.
+	// OK is true if the node takes requests: it knows the master of every slot, and reaches most masters.
 	OK bool
 	// Epoch is the highest one that the node has heard of. Assigned is how many slots have a master, be it up or down.
 	Epoch    int64
@@ -36,29 +35,29 @@ type View struct {
 	Nodes []*Node
 }
 
-// Node is one of a cluster as another one knows it.
+// Node is a line of CLUSTER NODES.
 type Node struct {
 	ID string
 	// Address for clients. Host is the name that the node announces; often empty.
 	Address, Host string
 	Flags         []string
-	// Master is the ID of the one that it follows; empty for a master.
+	// Master is the ID of the master that it follows; empty for a master.
 	Master string
-	// Epoch is that in which a master got its slots: of two that claim one, the higher is right.
+	// Epoch is that in which a master got its slots. If two masters report the same slot, the higher epoch wins.
 	Epoch int64
-	// Linked says that the one who tells reaches the node.
+	// Linked is true if the reporting node is connected to this one.
 	Linked bool
-	// Slots are ranges such as 0-5460. Moving are those that come or go, which a node tells only of itself.
+	// Slots are ranges such as 0-5460. Moving are those being imported or migrated, which a node reports only for itself.
 	Slots, Moving []string
 }
 
-// Is says whether the node has a flag, such as fail.
-func (n *Node) Is(flag string) bool { return slices.Contains(n.Flags, flag) }
+// HasFlag reports whether the node has a flag, such as fail.
+func (n *Node) HasFlag(flag string) bool { return slices.Contains(n.Flags, flag) }
 
-// Serves says whether the node is a master with slots. Such ones vote on who takes over from a master.
-func (n *Node) Serves() bool { return n.Is("master") && len(n.Slots) > 0 }
+// IsMasterWithSlots reports whether the node is a master with slots. Those nodes vote in failovers.
+func (n *Node) IsMasterWithSlots() bool { return n.HasFlag("master") && len(n.Slots) > 0 }
 
-// Node finds one by its ID; nil when the view has none.
+// Node returns the node with the ID, or nil if the view has none.
 func (v *View) Node(id string) *Node {
 	if i := slices.IndexFunc(v.Nodes, func(n *Node) bool { return n.ID == id }); i >= 0 {
 		return v.Nodes[i]
@@ -66,27 +65,28 @@ func (v *View) Node(id string) *Node {
 	return nil
 }
 
-// Masters are those with slots, by the lowest slot.
+// Masters returns the masters with slots, sorted by their first slot.
 func (v *View) Masters() []*Node {
-	masters := slices.DeleteFunc(slices.Clone(v.Nodes), func(n *Node) bool { return !n.Serves() })
+	masters := slices.DeleteFunc(slices.Clone(v.Nodes), func(n *Node) bool { return !n.IsMasterWithSlots() })
 	slices.SortFunc(masters, func(a, b *Node) int { return firstSlot(a) - firstSlot(b) })
 	return masters
 }
 
 func firstSlot(n *Node) int {
 	text, _, _ := strings.Cut(n.Slots[0], "-")
-	slot, _ := strconv.Atoi(text) //nolint:errcheck // it was read once, when the view was
+	slot, _ := strconv.Atoi(text) //nolint:errcheck // parseNode has checked it
 	return slot
 }
 
-// AskMember reads INFO and how the server sees its cluster. What the server does not tell of the cluster is no error.
+// AskMember reads INFO and the server's view of its cluster. If only the view cannot be read, Member.Failure has the reason.
 func AskMember(ctx context.Context, c *Client) (*Member, error) {
 	s, err := AskServer(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	m := &Member{Server: s}
-	if m.View, err = askView(ctx, c); err != nil {
+	m.View, err = askView(ctx, c)
+	if err != nil {
 		if ctx.Err() != nil {
 			return nil, err
 		}
@@ -111,23 +111,27 @@ func askView(ctx context.Context, c *Client) (*View, error) {
 func ReadView(info, nodes string) (*View, error) {
 	fields := ask.Fields(info, ":")
 	v := &View{OK: fields["cluster_state"] == "ok"}
-	var err, failed error
-	v.Epoch, err = strconv.ParseInt(fields["cluster_current_epoch"], 10, 64)
-	v.Assigned, failed = strconv.Atoi(fields["cluster_slots_assigned"])
-	if err = errors.Join(err, failed); err != nil {
+	var epochErr, assignedErr error
+	v.Epoch, epochErr = strconv.ParseInt(fields["cluster_current_epoch"], 10, 64)
+	v.Assigned, assignedErr = strconv.Atoi(fields["cluster_slots_assigned"])
+	if err := errors.Join(epochErr, assignedErr); err != nil {
 		return nil, fmt.Errorf("reading CLUSTER INFO: %w", err)
 	}
 	ranges := 0
 	for line := range strings.Lines(nodes) {
 		n, err := parseNode(strings.TrimSpace(line))
-		if err = cmp.Or(err, bound.Members(len(v.Nodes)+1)); err != nil {
+		if err == nil {
+			err = bound.Members(len(v.Nodes) + 1)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("reading CLUSTER NODES: %w", err)
 		}
-		if ranges += len(n.Slots); ranges > AllSlots {
+		ranges += len(n.Slots)
+		if ranges > AllSlots {
 			return nil, fmt.Errorf("CLUSTER NODES lists more than %d ranges of slots", AllSlots)
 		}
 		v.Nodes = append(v.Nodes, n)
-		if n.Is("myself") {
+		if n.HasFlag("myself") {
 			v.Self = n
 		}
 	}
@@ -151,7 +155,8 @@ func parseNode(line string) (*Node, error) {
 		n.Host = where[1]
 	}
 	var err error
-	if n.Epoch, err = strconv.ParseInt(words[6], 10, 64); err != nil {
+	n.Epoch, err = strconv.ParseInt(words[6], 10, 64)
+	if err != nil {
 		return nil, fmt.Errorf("the epoch of %s: %w", n.ID, err)
 	}
 	for _, slots := range words[8:] {

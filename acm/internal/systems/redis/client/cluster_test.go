@@ -27,7 +27,7 @@ func TestAViewIsReadFromWhatANodeAnswers(t *testing.T) {
 	replica := v.Node("bb")
 	require.Equal(t, "aa", replica.Master)
 	require.Empty(t, replica.Host, "what follows may be something else than a name")
-	require.False(t, replica.Linked || replica.Serves() || replica.Is("fail"))
+	require.False(t, replica.Linked || replica.IsMasterWithSlots() || replica.HasFlag("fail"))
 	require.Nil(t, v.Node("ff"))
 	masters := v.Masters()
 	require.Len(t, masters, 2)

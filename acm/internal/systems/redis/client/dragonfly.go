@@ -16,7 +16,7 @@ func askDragonfly(ctx context.Context, c *Client, info map[string]string) (*Repl
 	}
 	// It has no log. It writes a snapshot when it stops, unless the snapshot has no name.
 	settings, err := c.ConfigGet(ctx, "dbfilename").Result()
-	if err != nil && !Refused(err) {
+	if err != nil && !IsServerError(err) {
 		return nil, err
 	}
 	return withInfo(&Replication{Volatile: settings["dbfilename"] == ""}, info)

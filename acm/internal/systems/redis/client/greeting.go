@@ -13,10 +13,11 @@ import (
 // tooManyClients is what a server writes before it closes a connection that it has no room for (networking.c, acceptCommonHandler).
 const tooManyClients = "-ERR max number of clients"
 
-// greetingLimit ends the wait for a server that has room, since that one says nothing first.
+// greetingLimit ends the wait for a server that has room, since such a server sends nothing first.
 const greetingLimit = 500 * time.Millisecond
 
-// withGreeting returns the server's own words for a connection that broke while the client still wrote. Otherwise it returns err.
+// withGreeting returns the server's "max number of clients" error for a connection that broke while the client still wrote. It reads that
+// error on a new connection. In any other case it returns err.
 func withGreeting(ctx context.Context, c *Client, err error) error {
 	if !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
 		return err

@@ -6,7 +6,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// askSnapshots sets Volatile by the setting save.
+// askSnapshots reads the setting save, and sets Volatile from it.
 func (s *Server) askSnapshots(ctx context.Context, c *Client) error {
 	settings, err := c.ConfigGet(ctx, "save").Result()
 	if err != nil {
@@ -26,7 +26,7 @@ func (s *Server) askReplicaSnapshots(ctx context.Context, c *Client) error {
 		return nil
 	}
 	err := s.askSnapshots(ctx, c)
-	if Refused(err) {
+	if IsServerError(err) {
 		s.assumeSnapshotsByInfo()
 		return nil
 	}
@@ -41,7 +41,7 @@ func (s *Server) hasNoLog() bool { return s.Info["aof_enabled"] == "0" && !s.Loa
 
 func (s *Server) snapshotFailed() bool { return s.Info["rdb_last_bgsave_status"] == "err" }
 
-// DiskError returns the field of INFO by which a write to disk has failed, or "" (the documentation of INFO, section persistence).
+// DiskError returns the field of INFO that shows a failed write to disk, or "" (the documentation of INFO, section persistence).
 // A status stays until the next try, so it counts only where the server tries again by itself (server.c, serverCron).
 func (s *Server) DiskError() string {
 	rewrites := s.Info["aof_rewrite_scheduled"] == "1" || s.Info["aof_rewrite_in_progress"] == "1"
@@ -64,7 +64,7 @@ func InEmptyDir(ctx context.Context, c *Client, p *facts.Pod) (bool, error) {
 		return false, nil
 	}
 	settings, err := c.ConfigGet(ctx, "dir").Result()
-	if err != nil && !Refused(err) {
+	if err != nil && !IsServerError(err) {
 		return false, err
 	}
 	return p.OnEmptyDir(settings["dir"]), nil

@@ -10,7 +10,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// Replication is what one server says of plain replication.
+// Replication is what one server reports about plain replication.
 type Replication struct {
 	// Info are some fields of INFO, and Replicas its lines slave0, slave1 and so on.
 	Info     map[string]string `json:"info"`
@@ -20,8 +20,8 @@ type Replication struct {
 	Volatile    bool `json:"volatile"`
 	// DiskError is that of Server.
 	DiskError string `json:"disk_error,omitempty"`
-	// Reached is how the collector got in. It is only compared.
-	Reached any `json:"-"`
+	// ConnectionSettings has the credentials and port with which the collector has connected. It is only compared.
+	ConnectionSettings any `json:"-"`
 }
 
 var replicationFields = []string{
@@ -29,7 +29,7 @@ var replicationFields = []string{
 	"slave_repl_offset", "instantaneous_ops_per_sec", "connected_clients", "dragonfly_version",
 }
 
-// AskReplication is AskServer for servers without Sentinels. These often have no CONFIG, so it does without.
+// AskReplication is like AskServer, for servers without Sentinels. These often have CONFIG turned off, so it also works without that command.
 func AskReplication(ctx context.Context, c *Client) (*Replication, error) {
 	text, err := textOf(ctx, c.Info(ctx))
 	if err != nil {
@@ -39,10 +39,11 @@ func AskReplication(ctx context.Context, c *Client) (*Replication, error) {
 		return askDragonfly(ctx, c, ask.Fields(text, ":"))
 	}
 	s, err := completeServer(ctx, c, text)
-	if s != nil && err != nil && (strings.Contains(err.Error(), "unknown command") || strings.HasPrefix(err.Error(), "NOPERM")) {
-		// INFO tells neither of snapshots nor how many replicas are needed.
+	if s != nil && isCommandUnavailable(err) {
+		// INFO reports neither snapshots nor how many replicas are needed.
 		s.assumeSnapshotsByInfo()
-		s.MinReplicas, err = 1, nil
+		s.MinReplicas = 1
+		err = nil
 	}
 	if err != nil {
 		return nil, err
@@ -62,20 +63,35 @@ func AskReplication(ctx context.Context, c *Client) (*Replication, error) {
 	return withInfo(r, s.Info)
 }
 
-// withInfo copies what counts of INFO into the answer.
-func withInfo(r *Replication, info map[string]string) (_ *Replication, err error) {
+// isCommandUnavailable reports whether the server does not know a command, or the user may not run it.
+func isCommandUnavailable(err error) bool {
+	if err == nil {
+		return false
+	}
+	return strings.Contains(err.Error(), "unknown command") || strings.HasPrefix(err.Error(), "NOPERM")
+}
+
+// withInfo copies replicationFields and the lines about replicas from INFO into r, and returns r. It fails if they exceed the limits.
+func withInfo(r *Replication, info map[string]string) (*Replication, error) {
+	var err error
 	r.Info = map[string]string{}
 	for _, field := range replicationFields {
-		if value, told := info[field]; told {
-			r.Info[field], err = strings.Clone(value), errors.Join(err, bound.Names(value))
+		if value, ok := info[field]; ok {
+			r.Info[field] = strings.Clone(value)
+			err = errors.Join(err, bound.Names(value))
 		}
 	}
-	for i := 0; err == nil; i++ {
+	if err != nil {
+		return nil, err
+	}
+	for i := 0; ; i++ {
 		line, listed := info[fmt.Sprint("slave", i)]
 		if !listed {
 			return r, bound.Members(i)
 		}
-		r.Replicas, err = append(r.Replicas, strings.Clone(line)), bound.Names(strings.Split(line, ",")...)
+		if err := bound.Names(strings.Split(line, ",")...); err != nil {
+			return nil, err
+		}
+		r.Replicas = append(r.Replicas, strings.Clone(line))
 	}
-	return nil, err
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,20 +40,22 @@ type Watch struct {
 	Epoch int64
 }
 
-// Calm says that the Sentinel sees nothing wrong with the master.
-func (w *Watch) Calm() bool { return slices.Equal(w.Flags, []string{"master"}) }
+// SeesHealthyMaster reports whether the Sentinel has no flag for the master other than "master".
+func (w *Watch) SeesHealthyMaster() bool { return slices.Equal(w.Flags, []string{"master"}) }
 
-// Names says whether the server, which runs in the pod, is the Sentinel's master. The Sentinel may know it by a Service's address.
-func (w *Watch) Names(s *Server, pod string) bool {
-	return s.RunID() != "" && s.RunID() == w.RunIDs[w.Address] || s.is(w.Address, pod)
+// NamesAsMaster reports whether the server, which runs in the pod, is the Sentinel's master. It also compares run IDs, because the Sentinel
+// may know the master by a Service's address.
+func (w *Watch) NamesAsMaster(s *Server, pod string) bool {
+	isSameProcess := s.RunID() != "" && s.RunID() == w.RunIDs[w.Address]
+	return isSameProcess || s.hasAddress(w.Address, pod)
 }
 
-// Needed is how many Sentinels have to be up for a replica to take over: a majority, and no fewer than the quorum
+// SentinelsNeeded returns how many Sentinels have to be up for a replica to take over: a majority, and no fewer than the quorum
 // (sentinel.c, sentinelGetLeader).
-func (w *Watch) Needed() int { return max((len(w.Others)+1)/2+1, w.Quorum) }
+func (w *Watch) SentinelsNeeded() int { return max((len(w.Others)+1)/2+1, w.Quorum) }
 
-// Replacing says that the Sentinels have agreed that the master is down, or that this one lets a replica take over.
-func (w *Watch) Replacing() bool {
+// IsReplacingMaster reports whether the Sentinels have agreed that the master is down, or this one is running a failover.
+func (w *Watch) IsReplacingMaster() bool {
 	return slices.Contains(w.Flags, "o_down") || slices.Contains(w.Flags, "failover_in_progress")
 }
 
@@ -66,7 +67,7 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 		return nil, err
 	}
 	w := &Watch{ID: id}
-	masters, err := rows(ctx, c, "MASTERS")
+	masters, err := sentinelRows(ctx, c, "MASTERS")
 	if err != nil || len(masters) == 0 {
 		return w, err
 	}
@@ -82,23 +83,26 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 	if err := bound.SpendOnText(ctx, m["flags"]); err != nil {
 		return nil, err
 	}
-	w.Name, w.Flags = m["name"], strings.Split(m["flags"], ",")
+	w.Name = m["name"]
+	w.Flags = strings.Split(m["flags"], ",")
 	w.Address = net.JoinHostPort(m["ip"], m["port"])
 	w.RunIDs = map[string]string{w.Address: m["runid"]}
-	if w.Epoch, err = strconv.ParseInt(m["config-epoch"], 10, 64); err != nil {
+	w.Epoch, err = strconv.ParseInt(m["config-epoch"], 10, 64)
+	if err != nil {
 		return nil, fmt.Errorf("reading what the Sentinel says of %s: %w", w.Name, err)
 	}
-	if w.Quorum, err = strconv.Atoi(m["quorum"]); err != nil {
+	w.Quorum, err = strconv.Atoi(m["quorum"])
+	if err != nil {
 		return nil, fmt.Errorf("reading the quorum of %s: %w", w.Name, err)
 	}
 	if ms, err := strconv.ParseInt(m["down-after-milliseconds"], 10, 32); err == nil {
 		w.DownAfter = time.Duration(ms) * time.Millisecond
 	}
-	others, err := rows(ctx, c, "SENTINELS", w.Name)
+	others, othersErr := sentinelRows(ctx, c, "SENTINELS", w.Name)
 	for _, o := range others {
 		w.Others = append(w.Others, o["runid"])
 	}
-	replicas, failed := rows(ctx, c, "REPLICAS", w.Name) // num-slaves counts also those that are gone
+	replicas, replicasErr := sentinelRows(ctx, c, "REPLICAS", w.Name) // num-slaves counts also those that are gone
 	w.Listed = len(replicas)
 	for _, r := range replicas {
 		if strings.Contains(r["flags"], "down") {
@@ -107,16 +111,20 @@ func AskSentinel(ctx context.Context, c *Client, name string) (*Watch, error) {
 		w.Replicas++
 		if r["slave-priority"] != "0" {
 			address := net.JoinHostPort(r["ip"], r["port"])
-			w.Candidates, w.RunIDs[address] = append(w.Candidates, address), r["runid"]
+			w.Candidates = append(w.Candidates, address)
+			w.RunIDs[address] = r["runid"]
 		}
 	}
-	return w, errors.Join(err, failed)
+	return w, errors.Join(othersErr, replicasErr)
 }
 
-// rows reads an answer that is a list of lists of keys and values.
-func rows(ctx context.Context, c *Client, command ...any) ([]map[string]string, error) {
+// sentinelRows runs a SENTINEL subcommand that returns lists of keys and values, and converts each list to a map.
+func sentinelRows(ctx context.Context, c *Client, command ...any) ([]map[string]string, error) {
 	list, err := c.Do(ctx, append([]any{"SENTINEL"}, command...)...).Slice()
-	if err = cmp.Or(err, bound.Members(len(list))); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := bound.Members(len(list)); err != nil {
 		return nil, err
 	}
 	all := make([]map[string]string, 0, len(list))

@@ -11,8 +11,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-// Server is what a Redis server says of itself. It may be out of date: one that was master once says so until a
-// Sentinel tells it otherwise.
+// Server is what a Redis server reports about itself. It may be out of date: a former master reports the role master until a
+// Sentinel reconfigures it.
 type Server struct {
 	// Address is what the server announces to the Sentinels. MinReplicas is min-replicas-to-write. Both are set only if
 	// Master is.
@@ -20,15 +20,15 @@ type Server struct {
 	MinReplicas int
 	// Asked is the address at which it was asked.
 	Asked string
-	// Volatile: it writes nothing to disk, so that a restart empties it.
+	// Volatile is true if it writes nothing to disk, so that a restart empties it.
 	Volatile bool
 	// History names the replicated data. A replica has that of the master that it follows.
 	History string
 	// Offset is how far the server is in History, in bytes.
 	Offset int64
-	// Master says that it takes itself for one; Loading that it still reads its data from disk.
+	// Master is true if it reports the role master, and Loading while it still reads its data from disk.
 	Master, Loading bool
-	// Linked says that a replica hears its master and no full copy is under way.
+	// Linked is true if a replica's link to its master is up, and no full copy is under way.
 	Linked bool
 	// Info are all fields of INFO.
 	Info map[string]string
@@ -60,17 +60,22 @@ func completeServer(ctx context.Context, c *Client, text string) (*Server, error
 	return s, s.askSettings(ctx, c)
 }
 
-// RunID names the server's process, whatever address it is reached at.
+// RunID returns the ID of the server's process, which is the same at whatever address it is reached.
 func (s *Server) RunID() string { return s.Info["run_id"] }
 
-// is says whether a Sentinel means this server, which runs in the pod, by the address. Sentinels report host names with
+// hasAddress reports whether an address from a Sentinel refers to this server, which runs in the pod. Sentinels report host names with
 // "sentinel announce-hostnames" and IP addresses without it, whatever the server announces.
-func (s *Server) is(address, pod string) bool {
+func (s *Server) hasAddress(address, pod string) bool {
 	_, port, err := net.SplitHostPort(address)
-	_, own, _ := net.SplitHostPort(s.Address) //nolint:errcheck // an address without a port is nobody's
-	return err == nil && (address == s.Address || address == s.Asked || match.Label(address) == pod && port == own)
+	if err != nil {
+		return false
+	}
+	_, ownPort, _ := net.SplitHostPort(s.Address) //nolint:errcheck // an address without a port matches nothing
+	isPodsHostName := match.Label(address) == pod && port == ownPort
+	return address == s.Address || address == s.Asked || isPodsHostName
 }
 
+// askSettings reads a master's announced address, min-replicas-to-write and save.
 func (s *Server) askSettings(ctx context.Context, c *Client) error {
 	settings, err := c.ConfigGet(ctx, "*replica*").Result()
 	if err != nil {
@@ -85,7 +90,8 @@ func (s *Server) askSettings(ctx context.Context, c *Client) error {
 		port = announced
 	}
 	s.Address = net.JoinHostPort(host, port)
-	if s.MinReplicas, err = strconv.Atoi(settings["min-replicas-to-write"]); err != nil {
+	s.MinReplicas, err = strconv.Atoi(settings["min-replicas-to-write"])
+	if err != nil {
 		return fmt.Errorf("reading min-replicas-to-write: %w", err)
 	}
 	return s.askSnapshots(ctx, c)
@@ -103,7 +109,8 @@ func ReadServer(text string) (*Server, error) {
 		offset = info["slave_repl_offset"]
 	}
 	var err error
-	if s.Offset, err = strconv.ParseInt(offset, 10, 64); err != nil || s.History == "" {
+	s.Offset, err = strconv.ParseInt(offset, 10, 64)
+	if err != nil || s.History == "" {
 		return nil, fmt.Errorf("INFO lacks master_replid or a replication offset; is it a Redis server, and may the user see it?")
 	}
 	return s, nil
@@ -112,16 +119,17 @@ func ReadServer(text string) (*Server, error) {
 // MaxLag is by how many bytes a replica may be behind and count as in sync.
 const MaxLag = 1 << 20
 
-// InSync says that the server follows the master and has what counts of its data.
+// InSync reports whether the server follows the master, and is at most MaxLag behind.
 func (s *Server) InSync(master *Server) bool {
 	lag, follows := s.Lag(master)
 	return follows && lag <= MaxLag
 }
 
-// Lag is by how many bytes the server is behind the master. False when it does not follow it, or has no data to compare
-// yet.
+// Lag returns by how many bytes the server is behind the master. It returns false if the server does not follow that master, or has no
+// data to compare yet.
 func (s *Server) Lag(master *Server) (int64, bool) {
-	if s.Loading || s.History != master.History || !s.Master && !s.Linked {
+	isUnlinkedReplica := !s.Master && !s.Linked
+	if s.Loading || s.History != master.History || isUnlinkedReplica {
 		return 0, false
 	}
 	return max(0, master.Offset-s.Offset), true

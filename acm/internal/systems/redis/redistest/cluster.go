@@ -24,12 +24,13 @@ type Nodes struct {
 // NewNodes prepares servers in a network, such as 127.0.68, that no other test uses.
 func NewNodes(t *testing.T, network string, settings ...string) *Nodes {
 	t.Helper()
-	program := collecttest.Need(t, server, server)
+	binary := collecttest.Need(t, server, server)
 	n := &Nodes{&collecttest.Cluster{T: t, Set: "redis", Network: network}, t.TempDir()}
 	n.Command = func(i int) *exec.Cmd {
-		address, dir := n.Address(i), filepath.Join(n.dir, n.Pod(i))
+		address := n.Address(i)
+		dir := filepath.Join(n.dir, n.Pod(i))
 		require.NoError(t, os.MkdirAll(dir, 0o700))
-		return exec.Command(program, append([]string{
+		return exec.Command(binary, append([]string{
 			"--bind", address, "--bind-source-addr", address, "--protected-mode", "no", "--port", "6379", "--dir", dir,
 			"--appendonly", "yes", "--appendfsync", "no", "--save", "", "--repl-diskless-sync-delay", "0",
 			"--cluster-enabled", "yes", "--cluster-node-timeout", "3000", "--cluster-announce-ip", address,

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Relay passes one command on. The command is in lower case, with spaces between its words. Send hands it to the server, and client
-// takes a reply in the server's place. The connection is closed if it returns false.
+// Relay intercepts one command, which is in lower case, with spaces between its words. It may call send to pass the command to the server,
+// or write a reply to client in the server's place. The connection is closed if it returns false.
 type Relay func(command string, send func(), client io.Writer) bool
 
 // framing is what RESP puts around the words of a command.
@@ -31,7 +31,7 @@ func Proxy(t *testing.T, from, to string, relay Relay) {
 			if err != nil {
 				return
 			}
-			running.Go(func() { forward(t.Context(), client, to, relay) })
+			running.Go(func() { forwardConnection(t.Context(), client, to, relay) })
 		}
 	})
 	t.Cleanup(func() {
@@ -40,8 +40,9 @@ func Proxy(t *testing.T, from, to string, relay Relay) {
 	})
 }
 
-// forward ignores errors: either side may go at any time, and the other then sees its connection end.
-func forward(ctx context.Context, client net.Conn, to string, relay Relay) {
+// forwardConnection passes one client's commands through the relay to the server. It ignores errors: either side may go at any time, and
+// the other then sees its connection end.
+func forwardConnection(ctx context.Context, client net.Conn, to string, relay Relay) {
 	defer func() { _ = client.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = client.Close() })()
 	server, err := new(net.Dialer).DialContext(ctx, "tcp", to)
@@ -62,7 +63,10 @@ func forward(ctx context.Context, client net.Conn, to string, relay Relay) {
 		send := func() { _, _ = server.Write(buffer[:n]) } //nolint:errcheck // see above
 		if relay == nil {
 			send()
-		} else if !relay(string(bytes.ToLower(bytes.TrimSpace(framing.ReplaceAll(buffer[:n], []byte(" "))))), send, client) {
+			continue
+		}
+		command := bytes.ToLower(bytes.TrimSpace(framing.ReplaceAll(buffer[:n], []byte(" "))))
+		if !relay(string(command), send, client) {
 			return
 		}
 	}

@@ -28,7 +28,7 @@ type process struct {
 	running *child.Running
 }
 
-// Programs that a Group needs; the Debian packages have the same names.
+// Binaries that a Group needs; the Debian packages have the same names.
 const (
 	server   = "redis-server"
 	sentinel = "redis-sentinel"
@@ -37,8 +37,8 @@ const (
 // New prepares a group whose network, such as 127.0.68, no other test uses.
 func New(t *testing.T, network string) *Group {
 	t.Helper()
-	for _, program := range []string{server, sentinel} {
-		_, err := exec.LookPath(program)
+	for _, binary := range []string{server, sentinel} {
+		_, err := exec.LookPath(binary)
 		require.NoError(t, err, "on Debian: apt-get install redis-server redis-sentinel")
 	}
 	return &Group{t: t, network: network, dir: t.TempDir(), running: map[string]*process{}}
@@ -53,71 +53,70 @@ func (g *Group) Address(i int) string { return fmt.Sprintf("%s.%d", g.network, i
 // Dir is where a pod's processes keep their files.
 func (g *Group) Dir(i int) string { return filepath.Join(g.dir, g.Name(i)) }
 
-// Server starts the pod's server. What Sentinels have changed in its configuration since the first start holds again; the settings are
-// for that first one.
+// Server starts the pod's server. The settings apply only to its first start. Later starts keep the file as the Sentinels have changed it.
 func (g *Group) Server(i int, settings ...string) {
 	g.t.Helper()
-	g.start(server, i, append([]string{
+	g.startProcess(server, i, append([]string{
 		"bind " + g.Address(i), "port 6379", "dir " + g.Dir(i), "appendonly yes", "appendfsync no", `save ""`, "repl-diskless-sync-delay 0",
 		"replica-announce-ip " + g.Address(i),
 	}, settings...))
 }
 
-// Sentinel starts the pod's Sentinel, which agrees with one other that a master is down after three seconds: a busy machine may
-// stop a process for one. What it has learned since its first start holds again.
+// Sentinel starts the pod's Sentinel, with a quorum of two. It takes a master for down after three seconds, because a busy machine may
+// stop a process for one. Later starts keep what it has learned.
 func (g *Group) Sentinel(i, master int, settings ...string) {
 	g.t.Helper()
-	g.start(sentinel, i, append([]string{
+	g.startProcess(sentinel, i, append([]string{
 		"bind " + g.Address(i), "port 26379", "dir " + g.Dir(i), "sentinel announce-ip " + g.Address(i),
 		"sentinel monitor redis " + g.Address(master) + " 6379 2", "sentinel down-after-milliseconds redis 3000", "sentinel failover-timeout redis 5000",
 	}, settings...))
 }
 
-func (g *Group) start(program string, i int, settings []string) {
+func (g *Group) startProcess(binary string, i int, settings []string) {
 	g.t.Helper()
-	config := filepath.Join(g.Dir(i), program+".conf")
+	config := filepath.Join(g.Dir(i), binary+".conf")
 	if _, err := os.Stat(config); err != nil {
 		require.NoError(g.t, os.MkdirAll(g.Dir(i), 0o700))
 		require.NoError(g.t, os.WriteFile(config, []byte(strings.Join(settings, "\n")+"\n"), 0o600))
 	}
-	cmd := exec.Command(program, config)
+	cmd := exec.Command(binary, config)
 	log := &child.Buffer{}
 	cmd.Stdout, cmd.Stderr = log, log
 	running, err := child.Start(cmd)
 	require.NoError(g.t, err)
-	g.running[key(program, i)] = &process{cmd, running}
+	g.running[processKey(binary, i)] = &process{cmd, running}
 	g.t.Cleanup(func() {
-		g.end(program, i)
+		g.killProcess(binary, i)
 		if g.t.Failed() {
-			g.t.Logf("%s of %s:\n%s", program, g.Name(i), log)
+			g.t.Logf("%s of %s:\n%s", binary, g.Name(i), log)
 		}
 	})
 }
 
-func key(program string, i int) string { return fmt.Sprintf("%s %d", program, i) }
+func processKey(binary string, i int) string { return fmt.Sprintf("%s %d", binary, i) }
 
-func (g *Group) end(program string, i int) {
-	p := g.running[key(program, i)]
+func (g *Group) killProcess(binary string, i int) {
+	p := g.running[processKey(binary, i)]
 	if p == nil {
 		return
 	}
-	delete(g.running, key(program, i))
+	delete(g.running, processKey(binary, i))
 	if err := p.cmd.Process.Kill(); err != nil {
-		g.t.Logf("%s of %s has ended by itself: %v", program, g.Name(i), err)
+		g.t.Logf("%s of %s has ended by itself: %v", binary, g.Name(i), err)
 	}
 	<-p.running.Exited
 }
 
 // KillServer ends the pod's server as a crash does.
-func (g *Group) KillServer(i int) { g.end(server, i) }
+func (g *Group) KillServer(i int) { g.killProcess(server, i) }
 
 // KillSentinel ends the pod's Sentinel as a crash does.
-func (g *Group) KillSentinel(i int) { g.end(sentinel, i) }
+func (g *Group) KillSentinel(i int) { g.killProcess(sentinel, i) }
 
-// Freeze stops the pod's server without ending it, and returns what lets it go on.
+// Freeze stops the pod's server without ending it, and returns a function that resumes it.
 func (g *Group) Freeze(i int) (thaw func()) {
 	g.t.Helper()
-	p := g.running[key(server, i)].cmd.Process
+	p := g.running[processKey(server, i)].cmd.Process
 	require.NoError(g.t, child.Freeze(p.Pid))
 	return func() { require.NoError(g.t, p.Signal(syscall.SIGCONT)) }
 }

@@ -61,9 +61,9 @@ func withRequestTimeout(ctx context.Context) (_ context.Context, _ context.Cance
 	d := &dialLog{replied: map[string]bool{}}
 	// Every net.Dialer calls these two, whatever the protocol.
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		ConnectStart: func(_, address string) { d.record(address, false) },
+		ConnectStart: func(_, address string) { d.recordDial(address, false) },
 		ConnectDone: func(_, address string, err error) {
-			d.record(address, err == nil || IsConnectionRefused(err))
+			d.recordDial(address, err == nil || IsConnectionRefused(err))
 		},
 	})
 	ctx, cancel := context.WithTimeout(ctx, max(Timeout, time.Until(p.end))) //nolint:forbidigo // as above
@@ -86,7 +86,7 @@ type dialLog struct {
 	replied map[string]bool
 }
 
-func (d *dialLog) record(address string, replied bool) {
+func (d *dialLog) recordDial(address string, replied bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.replied[address] = d.replied[address] || replied
