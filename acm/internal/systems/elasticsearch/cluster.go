@@ -123,7 +123,7 @@ func (k *cluster) buildMember(pod string, a ask.Answer[node]) *facts.Member {
 	case k.state == nil:
 		m.Unknown["shards"] = k.whyNoState
 	case n == nil && k.hasNodeWithoutPod():
-		m.Unknown["shards"] = "not known which node runs here, and there is one without a pod"
+		m.Unknown["shards"] = "the pod has never answered, and may run a node of the cluster that has no known pod"
 	case n != nil && n.cluster != "" && n.cluster != k.nodes[k.master].cluster:
 		m.Unknown["shards"] = "its node was last seen in another cluster"
 	}

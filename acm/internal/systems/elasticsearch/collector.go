@@ -96,7 +96,7 @@ func (c *Collector) askNode(ctx context.Context, address string) (*node, error) 
 		return nil, err
 	}
 	if len(local.Nodes) != 1 {
-		return nil, fmt.Errorf("tells of %d nodes when asked who it is", len(local.Nodes))
+		return nil, fmt.Errorf("/_nodes/_local lists %d nodes, want 1", len(local.Nodes))
 	}
 	// Without local=true a node that has lost its master would wait for one.
 	var view struct {

@@ -138,7 +138,7 @@ func TestAPodThatNeverToldItsNodeMayHoldWhatANodeWithoutAPodHolds(t *testing.T) 
 	f.odd = 1
 	found := f.collect(silent)
 	require.Equal(t, []string{"es-1"}, found.Shards["logs[0]"].Replicas)
-	require.Contains(t, found.Members["renamed-1"].Unknown["shards"], "there is one without a pod")
+	require.Contains(t, found.Members["renamed-1"].Unknown["shards"], "a node of the cluster that has no known pod")
 	require.NotContains(t, found.Members["es-0"].Unknown, "shards")
 }
 

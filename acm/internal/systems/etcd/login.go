@@ -67,7 +67,7 @@ func (u *authenticator) renewToken(ctx context.Context, refused string, conn *gr
 		return "", err
 	}
 	if name == "" {
-		return "", errors.New("etcd tells this only to its users: name them in a Policy's spec.connection, or put username and password into the application's folder of --secrets")
+		return "", errors.New("etcd requires a login: name the credentials in a Policy's spec.connection, or put username and password into the application's folder of --secrets")
 	}
 	answer, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: name, Password: password})
 	if err != nil {

@@ -195,7 +195,7 @@ func (k *cluster) setVoter(m *facts.Member, a *answer) {
 	case a.status != nil:
 		m.Voter = new(!a.status.GetIsLearner())
 	default:
-		m.Unknown["voter"] = "nobody gave a member list"
+		m.Unknown["voter"] = "no member returned the member list"
 	}
 }
 

@@ -56,7 +56,7 @@ func buildMember(a ask.Answer[member]) *facts.Member {
 // setStatus sets the health, lag and connections of a member that takes clients.
 func setStatus(m *facts.Member, status map[string]string) {
 	if status["wsrep_cluster_status"] == "" {
-		m.SetUnknown("the server says nothing of Galera; is wsrep_on set?", "healthy", "caught_up", "lag")
+		m.SetUnknown("the server reports no wsrep_cluster_status; is wsrep_on set?", "healthy", "caught_up", "lag")
 		return
 	}
 	serves := isServing(status)
@@ -65,7 +65,7 @@ func setStatus(m *facts.Member, status map[string]string) {
 	m.Lag = ask.Number(status["wsrep_local_recv_queue"])
 	m.Connections = ask.Number(status["Threads_connected"])
 	if m.Lag == nil {
-		m.SetUnknown("the server does not tell wsrep_local_recv_queue", "lag")
+		m.SetUnknown("the server does not report wsrep_local_recv_queue", "lag")
 	}
 }
 

@@ -182,7 +182,7 @@ func (c *client) topicsOnDisk(ctx context.Context) ([]string, error) {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("asking what is on its disks: %w", err)
+		return nil, fmt.Errorf("listing its log directories: %w", err)
 	}
 	var topics []string
 	for _, dir := range response.Dirs {
@@ -228,7 +228,7 @@ func (c *client) describeQuorum(ctx context.Context) (*quorum, error) {
 	response, err := r.RequestWith(ctx, c)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return nil, errors.New("no controller that leads answers")
+		return nil, errors.New("no active controller answers")
 	case err != nil:
 		return nil, err
 	}
@@ -317,7 +317,7 @@ func (t *partitionTable) setMinInSync(found *kmsg.DescribeConfigsResponse) error
 			continue // deleted meanwhile
 		}
 		if err == nil && (len(r.Configs) != 1 || r.Configs[0].Value == nil) {
-			err = errors.New("it is not told")
+			err = errors.New("the broker returned no value")
 		}
 		if err == nil {
 			t.minInSync[r.ResourceName], err = strconv.Atoi(*r.Configs[0].Value)

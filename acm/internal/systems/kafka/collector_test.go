@@ -289,7 +289,7 @@ func TestBrokersAnswerAlthoughNoControllerDoes(t *testing.T) {
 	for range 2 {
 		found := f.collect(pods())
 		require.True(t, *found.Members["kafka-0"].Healthy)
-		require.Equal(t, "no controller that leads answers", found.Members["kafka-0"].Unknown["role"])
+		require.Equal(t, "no active controller answers", found.Members["kafka-0"].Unknown["role"])
 		require.True(t, found.Election.InProgress)
 		require.Len(t, found.Shards, 4)
 	}

@@ -34,13 +34,13 @@ func (c *client) countLastCopies(ctx context.Context, topics []kmsg.MetadataResp
 	for {
 		response, err := asked.RequestWith(ctx, c)
 		if err != nil {
-			return nil, fmt.Errorf("asking who has complete copies: %w", err)
+			return nil, fmt.Errorf("listing the eligible leader replicas: %w", err)
 		}
 		for _, t := range response.Topics {
 			err := kerr.ErrorForCode(t.ErrorCode)
 			deletedMeanwhile := errors.Is(err, kerr.UnknownTopicOrPartition)
 			if err != nil && !deletedMeanwhile {
-				return nil, fmt.Errorf("asking who has complete copies: %w", err)
+				return nil, fmt.Errorf("listing the eligible leader replicas: %w", err)
 			}
 			for _, p := range t.Partitions {
 				for _, node := range nodesWithCompleteCopies(p) {

@@ -11,7 +11,7 @@ import (
 // noNode is the number of a pod whose node is not known. 0 is a real node.
 const noNode = -1
 
-const unknownNode = "not known which node runs here, and one is missing; write the set's annotation " + firstIDAnnotation
+const unknownNode = "the pod's Kafka node ID is unknown, and one node has no known pod; write the set's annotation " + firstIDAnnotation
 
 // buildFacts converts the answers to facts. If t is nil, the shards are unknown for the reason whyNoTable.
 func (k *cluster) buildFacts(t *partitionTable, whyNoTable string) *facts.Facts {

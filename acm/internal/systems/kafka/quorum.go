@@ -59,7 +59,7 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 		}
 	}
 	if now <= 0 {
-		return nil, errors.New("nobody tells who leads, or when the leader heard from the others; Kafka before 3.3 does not")
+		return nil, errors.New("the reply to DescribeQuorum has no leader or no fetch times; Kafka 3.3 or newer is needed")
 	}
 	q.addReplicas(p, now, end)
 	for _, node := range r.Nodes {

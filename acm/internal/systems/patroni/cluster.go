@@ -153,7 +153,7 @@ func (k *cluster) buildMember(pod string, a ask.Answer[member]) *facts.Member {
 		m.Role = facts.RoleObserver
 		m.Healthy = new(true)
 		m.CaughtUp = new(true)
-		m.SetUnknown("it has the tag nostream, and is as far as the archive", "lag")
+		m.SetUnknown("it has the tag nostream, and gets WAL only from the archive", "lag")
 	default:
 		m.Role = facts.RoleFollower
 		m.Healthy = new(true)
@@ -175,7 +175,7 @@ func (k *cluster) setLag(m *facts.Member, pod string, replica, leader *member) {
 	case replica.storedLag != nil:
 		m.Lag = replica.storedLag
 	default:
-		m.SetUnknown("it does not tell its position", "lag")
+		m.SetUnknown("it does not report its WAL position", "lag")
 	}
 }
 

@@ -168,7 +168,7 @@ func TestOverTLS(t *testing.T) {
 		"user postgres":          {secure(echo), "default"},
 		"more than 1 MiB":        {secure(bt.Answers("R\x7f\xff\xff\xff")), "default"},
 		"the certificate is for": {secure(echo), "other"},
-		"has no TLS":             {bt.Answers("N"), "default"},
+		"does not accept TLS":    {bt.Answers("N"), "default"},
 	} {
 		_, err := askServer(t.Context(), bt.Serve(t, c.talk), credentials.Folder{Dir: dir}, c.namespace)
 		require.ErrorContains(t, err, want)

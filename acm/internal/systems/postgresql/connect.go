@@ -146,7 +146,7 @@ func startTLS(ctx context.Context, socket net.Conn, secure *tls.Config) (net.Con
 		return nil, err
 	}
 	if answer[0] != 'S' {
-		return nil, errors.New("the server has no TLS, and the connection asks for it")
+		return nil, errors.New("the connection is configured for TLS, but the server does not accept TLS")
 	}
 	conn := tls.Client(socket, secure)
 	return conn, conn.HandshakeContext(ctx)

@@ -125,13 +125,13 @@ var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
 // validate fails if the state is incomplete, hidden from the user, or exceeds the limits.
 func (s *state) validate() error {
 	if s.System == "" {
-		return errors.New("tells no system identifier; is it PostgreSQL?")
+		return errors.New("reports no system identifier; is it PostgreSQL?")
 	}
 	if !s.Privileged && (s.Standby || len(s.Senders) > 0) {
 		return errors.New("the user may not see the state of replication; GRANT pg_monitor to it")
 	}
 	if !slotName.MatchString(s.Slot) {
-		return errors.New("tells a slot name that PostgreSQL does not allow")
+		return errors.New("reports a slot name that PostgreSQL does not allow")
 	}
 	names := []string{s.System, s.Source, s.Name}
 	for _, row := range s.Senders {

@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
-var errTwoClusters = errors.New("the nodes are of different clusters, and it cannot be told which one counts")
+var errTwoClusters = errors.New("the nodes are of different clusters, and none of them is the largest")
 
 // findForeignNodes sets k.foreign to the pods whose nodes are of another cluster. Nodes of one cluster list each other.
 // The cluster with more answering nodes counts. In a tie, the cluster that lists more nodes counts. If that is a tie too,

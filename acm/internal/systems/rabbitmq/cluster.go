@@ -110,7 +110,7 @@ func (k *cluster) buildMember(a ask.Answer[node], listedAsRunning, behind bool, 
 		}
 		switch {
 		case k.queues == nil:
-			m.Unknown["caught_up"] = "not known which queues there are: " + k.queuesErr.Error()
+			m.Unknown["caught_up"] = "cannot list the queues: " + k.queuesErr.Error()
 		case whyUnknownProgress != "" && !behind:
 			m.Unknown["caught_up"] = whyUnknownProgress
 		default:

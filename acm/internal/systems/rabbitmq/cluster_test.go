@@ -179,7 +179,7 @@ rabbitmq_detailed_raft_snapshot_index{queue="say \"b\"",vhost="a"} 90
 		require.Equal(t, &logIndexes{byQueue: map[string]float64{"//orders": 17, `a/say "b"`: 90}, unnamed: []float64{0, 5}}, found)
 	}
 	_, err := parseLogIndexes([]byte("<html>"))
-	require.ErrorContains(t, err, "not known how far")
+	require.ErrorContains(t, err, "cannot read the Raft log indexes")
 }
 
 func TestAPartitionMakesANodeUnhealthy(t *testing.T) {

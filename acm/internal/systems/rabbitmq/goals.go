@@ -29,7 +29,7 @@ func (p *progress) applyCommitGoals(k *cluster, committed func(queue) (float64, 
 		if !known || lostEntries {
 			entry, err := committed(q)
 			if err != nil {
-				k.whyNoGoal[key] = fmt.Sprintf("not known yet how far copies of %s must be: %v", key, err)
+				k.whyNoGoal[key] = fmt.Sprintf("cannot read the commit index of queue %s yet: %v", key, err)
 				continue
 			}
 			g = goal{entry: entry}

@@ -30,7 +30,7 @@ type logIndexes struct {
 func (a api) readLogIndexes(ctx context.Context, address string) (*logIndexes, error) {
 	text, err := a.Metrics(ctx, a.URL(address, "/metrics/detailed?family=ra_metrics"), nil)
 	if err != nil {
-		return nil, fmt.Errorf("not known how far its queues are; is the plugin rabbitmq_prometheus on? %w", err)
+		return nil, fmt.Errorf("cannot read the Raft log indexes of its quorum queues; is the plugin rabbitmq_prometheus on? %w", err)
 	}
 	return parseLogIndexes(text)
 }
@@ -51,7 +51,7 @@ func parseLogIndexes(text []byte) (*logIndexes, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
 	if err != nil {
-		return nil, fmt.Errorf("not known how far its queues are: %w", err)
+		return nil, fmt.Errorf("cannot read the Raft log indexes of its quorum queues: %w", err)
 	}
 	found := &logIndexes{byQueue: map[string]float64{}}
 	for name, family := range families {
@@ -152,7 +152,7 @@ func (k *cluster) podsWithUnknownProgress() map[string]string {
 			case !named && !reported.omitsOldCopies: // a copy that is omitted has kept its data
 				unnamed[pod]++
 				if unnamed[pod] > len(reported.indexes.unnamed) {
-					why[pod] = "it does not tell how far its copy of " + q.fullName() + " is"
+					why[pod] = "it does not report the Raft log index of its copy of " + q.fullName()
 				}
 			}
 		}

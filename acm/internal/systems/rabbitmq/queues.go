@@ -111,7 +111,7 @@ func (a api) listQueues(ctx context.Context, address string) ([]queue, error) {
 	}
 	for _, h := range hosts {
 		if !seen[h.Name] {
-			const by = "let it in, it needs no rights there: rabbitmqctl set_permissions -p %s USER '^$' '^$' '^$'"
+			const by = "give the user access with empty permissions: rabbitmqctl set_permissions -p %s USER '^$' '^$' '^$'"
 			return nil, fmt.Errorf("queues of virtual host %s are hidden from the user; "+by, h.Name, h.Name)
 		}
 	}

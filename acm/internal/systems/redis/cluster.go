@@ -158,7 +158,7 @@ func (g *cluster) setVoter(m *facts.Member, t *node) {
 	}
 	n := g.view.Node(g.known[t.pod])
 	if n == nil && g.known[t.pod] == "" {
-		m.Unknown["voter"] = "not known which node the pod has"
+		m.Unknown["voter"] = "the pod's cluster node ID is unknown"
 		return
 	}
 	m.Voter = new(n != nil && n.IsMasterWithSlots())
@@ -178,7 +178,7 @@ func (g *cluster) setRoleAndLag(m *facts.Member, t *node) {
 		m.SetUnknown(disagreement, "role", "caught_up", "lag")
 	case !g.agreesWithView(t):
 		m.CaughtUp = new(false)
-		m.SetUnknown("it sees other masters of some slots than most masters do", "role", "lag")
+		m.SetUnknown("it disagrees with most masters on who has which slots", "role", "lag")
 	case v.Self.IsMasterWithSlots():
 		m.Role = facts.RoleLeader
 		m.CaughtUp = new(!t.Value.Loading)

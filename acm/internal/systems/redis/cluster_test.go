@@ -184,7 +184,7 @@ func TestAnOldMasterThatIsBackIsNotBelieved(t *testing.T) {
 	require.Equal(t, pod(4), f.Shards[first].Leader)
 	require.False(t, *f.Members[pod(0)].CaughtUp)
 	require.False(t, *f.Members[pod(0)].Voter)
-	require.Contains(t, f.Members[pod(0)].Unknown["role"], "sees other masters")
+	require.Contains(t, f.Members[pod(0)].Unknown["role"], "disagrees with most masters")
 }
 
 func TestWithoutAMajorityOfTheMastersNothingNewIsBelieved(t *testing.T) {

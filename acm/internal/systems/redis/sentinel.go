@@ -159,7 +159,7 @@ func (g *group) buildMember(t *target) *facts.Member {
 // setVoter sets whether the pod's Sentinel is one of those that elect a new master.
 func (g *group) setVoter(m *facts.Member, t *target) {
 	if g.best == nil && !t.sentinel.absent {
-		m.Unknown["voter"] = "no Sentinel tells which ones there are"
+		m.Unknown["voter"] = "no Sentinel reports the list of Sentinels"
 		if g.several {
 			m.Unknown["voter"] = "the Sentinels that answer are of different groups; give each an application of its own"
 		}
@@ -191,7 +191,7 @@ func (g *group) setRoleAndLag(m *facts.Member, t *target) {
 	case !s.Master:
 		m.Role = facts.RoleFollower
 	default:
-		m.Unknown["role"] = "it takes itself for the master, which no majority of the Sentinels confirms"
+		m.Unknown["role"] = "it reports the role master, which no majority of the Sentinels confirms"
 	}
 	if g.master == nil {
 		m.SetUnknown(noMaster, "lag", "caught_up")

@@ -89,7 +89,7 @@ func TestTwoMastersAreBothReportedAndNoneLeads(t *testing.T) {
 	require.Equal(t, &facts.Election{InProgress: true, Since: 1}, f.Election)
 	require.Equal(t, []any{"redis-0", "redis-1"}, f.Raw.(map[string]any)["masters"])
 	require.Equal(t, facts.RoleLeader, f.Members["redis-1"].Role, "the Sentinels say so")
-	require.Contains(t, f.Members["redis-0"].Unknown["role"], "takes itself for the master")
+	require.Contains(t, f.Members["redis-0"].Unknown["role"], "reports the role master")
 	require.False(t, *f.Members["redis-0"].CaughtUp, "it has data of its own")
 	require.Equal(t, []string{"redis-1", "redis-2"}, f.Shards["redis"].InSync)
 	all = three()

@@ -69,6 +69,6 @@ func setLag(m *facts.Member, s, master *client.Server) {
 	if lag, follows := s.Lag(master); follows {
 		m.Lag = new(float64(lag))
 	} else {
-		m.Unknown["lag"] = "it does not hear its master, or receives a full copy"
+		m.Unknown["lag"] = "it is not connected to its master, or receives a full copy"
 	}
 }

@@ -169,7 +169,7 @@ func (e *ensemble) buildMember(pod string, a ask.Answer[server]) *facts.Member {
 	case a.Value.mode == "":
 		m.SetUnknown(errNotServing.Error(), "role", "healthy", "caught_up", "lag")
 	case a.Value.mode == leader && pod != e.leader, a.Value.mode == standalone && pod != e.leader:
-		m.SetUnknown("it says "+a.Value.mode+", and no majority is in step with it", "role", "healthy", "caught_up", "lag")
+		m.SetUnknown("it says "+a.Value.mode+", and no majority is in sync with it", "role", "healthy", "caught_up", "lag")
 	default:
 		e.setRoleAndLag(m, pod, a.Value)
 	}
@@ -185,7 +185,7 @@ func (e *ensemble) setVoter(m *facts.Member, pod string, s *server) {
 	case s != nil && s.mode != "":
 		m.Voter = new(s.mode != observer)
 	default:
-		m.Unknown["voter"] = "nobody tells the ensemble's configuration, or it cannot be told which of its members this pod is"
+		m.Unknown["voter"] = "no member reports the ensemble's configuration, or the pod's server ID is unknown"
 	}
 }
 

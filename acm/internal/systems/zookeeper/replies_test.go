@@ -301,7 +301,7 @@ func TestALeaderWithoutAMajorityIsNotBelieved(t *testing.T) {
 	require.Equal(t, "zk-0", f.Election.Leader)
 	require.Empty(t, f.Members["zk-2"].Role)
 	require.Nil(t, f.Members["zk-2"].Healthy)
-	require.Contains(t, f.Members["zk-2"].Unknown["role"], "no majority is in step")
+	require.Contains(t, f.Members["zk-2"].Unknown["role"], "no majority is in sync")
 	// The same one alone, with a follower that has no vote.
 	p.members[0].say(nil)
 	p.members[2].say(map[string]string{"srvr": fmt.Sprintf(srvrReply, 0x500000010, leader), "mntr": fmt.Sprintf(leaderFigures, 1, 1), "conf": conf(2, 0, 1, 2)})

@@ -35,13 +35,13 @@ func (w Waiting) Error() string { return string(w) }
 // Run handles the needs immediately and then at each interval, until ctx ends. Failures are logged and retried. Each round ends with
 // upkeep, which may be nil. Nothing runs while the needs cannot be read, because unknown needs must not be taken for canceled ones.
 func Run[P any](ctx context.Context, l Loop, handle Handler[P], upkeep Upkeep[P]) {
-	l.Log.Info("prepares what the pod's annotation "+Prefix+"needs asks for", "file", l.PodInfo)
+	l.Log.Info("watching the pod's annotation "+Prefix+"needs", "file", l.PodInfo)
 	needsLog := NewLog(l.Log)
 	upkeepLog := NewLog(l.Log)
 	for ; ctx.Err() == nil; await.Sleep(ctx, l.Clock, l.Interval) {
 		needs, err := Needs[P](l.PodInfo)
 		if err != nil {
-			needsLog.InfoIfChanged("file", "cannot tell what is needed", "error", err.Error())
+			needsLog.InfoIfChanged("file", "cannot read the pod's needs; will retry", "error", err.Error())
 			continue
 		}
 		needsLog.Forget("file")
@@ -50,7 +50,7 @@ func Run[P any](ctx context.Context, l Loop, handle Handler[P], upkeep Upkeep[P]
 			continue
 		}
 		if did, err := upkeep(ctx, needs); err != nil {
-			upkeepLog.InfoIfChanged("cluster", "cannot look after the cluster; tried again", "error", err.Error())
+			upkeepLog.InfoIfChanged("cluster", "cannot maintain the cluster; will retry", "error", err.Error())
 		} else if did != "" {
 			upkeepLog.InfoIfChanged("cluster", did)
 		}
@@ -70,7 +70,7 @@ func (h Handler[P]) handleUntilOneActs(ctx context.Context, needs []Need[P], log
 		case errors.As(err, &wait):
 			log.InfoIfChanged(n.String(), "nothing to do now", "need", n.String(), "operation", n.Operation, "why", wait.Error())
 		case err != nil:
-			log.InfoIfChanged(n.String(), "failed; tried again", "need", n.String(), "operation", n.Operation, "error", err.Error())
+			log.InfoIfChanged(n.String(), "action failed; will retry", "need", n.String(), "operation", n.Operation, "error", err.Error())
 		default:
 			log.InfoIfChanged(n.String(), "done", "need", n.String(), "operation", n.Operation, "result", result)
 			return
@@ -86,7 +86,7 @@ func (a Actions) For(pod string) Handler[struct{}] {
 	return func(ctx context.Context, n Need[struct{}]) (string, error) {
 		switch {
 		case a[n.Action] == nil:
-			return "", Waiting("this agent cannot do that")
+			return "", Waiting("this agent does not support the action")
 		case n.Subject != pod:
 			return "", Waiting("left to the agent of that pod")
 		}

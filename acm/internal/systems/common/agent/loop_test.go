@@ -56,7 +56,7 @@ func TestARoundChangesOneThingAndUnreadableNeedsCancelNothing(t *testing.T) {
 		return "", nil
 	})
 	require.Equal(t, []string{"fails", "works", "upkeep 5", "fails", "works", "upkeep 5", "upkeep 0"}, calls)
-	for _, once := range []string{"left to the agent", "cannot do that", "error=refused", "msg=done", "cannot tell what is needed"} {
+	for _, once := range []string{"left to the agent", "does not support the action", "error=refused", "msg=done", "cannot read the pod's needs"} {
 		require.Equal(t, 1, strings.Count(log.String(), once), once)
 	}
 }

@@ -44,7 +44,7 @@ type Act func(context.Context, Remote) error
 // Run calls act with a time limit, and lets it connect only to the application's own pods. That is necessary because agents dial the
 // addresses that servers report, and a server may report any address.
 func (r Remote) Run(ctx context.Context, act Act) (err error) {
-	defer recovery.Catch(func(p *recovery.Panic) { err = fmt.Errorf("a fault of this ACM: %w", p) })
+	defer recovery.Catch(func(p *recovery.Panic) { err = fmt.Errorf("internal error in the ACM: %w", p) })
 	ctx, cancel := context.WithTimeout(ctx, v1alpha1.MaxCallSeconds*time.Second)
 	defer cancel()
 	given := ptr.Deref(r.Secrets.Given, credentials.Given{})

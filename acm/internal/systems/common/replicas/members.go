@@ -65,7 +65,7 @@ func (l *topology) asPrimary(m *facts.Member) *facts.Member {
 	case l.primary == "":
 		m.SetUnknown("there are several primaries", "role", "lag")
 	default:
-		m.SetUnknown("no pod of the application runs this primary, and no replica hears it", "role", "lag")
+		m.SetUnknown("no pod of the application runs this primary, and no replica streams from it", "role", "lag")
 	}
 	return m
 }
@@ -87,7 +87,7 @@ func (l *topology) replicaMember(pod string, s *Server) *facts.Member {
 		why = cmp.Or(s.Source.Problem, "it does not receive or apply its source's log")
 		m.NeedsRebuild = l.whyRebuild(s.Source)
 	case !known:
-		why = "its source does not list it, or its position is not in the newest of its source's log"
+		why = "its source does not list it, or its position is not in its source's newest log files"
 	default:
 		m.Lag = &lag.Amount
 		m.CaughtUp = new(state == Streaming && lag.CaughtUp)
@@ -185,7 +185,7 @@ func (l *topology) podlessMember(s podlessLink) *facts.Member {
 		return m
 	}
 	if s.Copying || s.Received == nil {
-		m.SetUnknown("no pod of the application runs this replica, and its source tells no position", "lag")
+		m.SetUnknown("no pod of the application runs this replica, and its source reports no position for it", "lag")
 		return m
 	}
 	ends := s.source.Ends

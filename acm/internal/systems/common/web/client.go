@@ -249,7 +249,7 @@ func withSecrets(value string, secrets credentials.Folder) (string, error) {
 	lacksToken := token == "" && strings.Contains(value, "{token}")
 	lacksPassword := password == "" && strings.Contains(value, "{password}")
 	if lacksToken || lacksPassword {
-		return "", cmp.Or(tokenErr, passwordErr, errors.New("the credentials for this address lack what it names; check the Secret's keys"))
+		return "", cmp.Or(tokenErr, passwordErr, errors.New("the credentials for this address lack the token or password that the header uses; check the Secret's keys"))
 	}
 	return strings.NewReplacer("{token}", token, "{password}", password).Replace(value), errors.Join(tokenErr, passwordErr)
 }

@@ -85,7 +85,7 @@ func (n *node) excludeOwnNode(ctx context.Context) (string, error) {
 	}
 	err = n.callShutdownAPI(ctx, http.MethodPut, id, map[string]string{"type": "remove", "reason": "Assent removes pod " + n.Pod})
 	n.registered = err == nil
-	return "the shutdown API knows of it, if there is one", err
+	return "registered the node with the shutdown API, if the cluster has one", err
 }
 
 // callShutdownAPI registers (PUT) or unregisters (DELETE) a node's removal, and succeeds if there is no such API. Only a write shows
@@ -176,7 +176,7 @@ func (n *node) localNode(ctx context.Context) (id, name string, err error) {
 	for id, info := range local.Nodes {
 		return id, info.Name, nil
 	}
-	return "", "", errors.New("the node does not say who it is")
+	return "", "", errors.New("/_nodes/_local lists no node")
 }
 
 func (n *node) readSettings(ctx context.Context) (*client.Settings, error) {

@@ -61,7 +61,7 @@ func decideStep(n need, members []member) step {
 	case transferLeader:
 		return decideTransfer(n, members)
 	}
-	return noAction("this agent knows no %s", n.Action)
+	return noAction("this agent does not support the action %s", n.Action)
 }
 
 // decideAdd adds the subject as a learner, and promotes it once it has started.
@@ -95,7 +95,7 @@ func decideRemove(n need, members []member) step {
 		return noAction("%s is no member", n.Subject)
 	}
 	if m.learner {
-		return step{do: remove, member: m.id, why: "its pod goes for good"}
+		return step{do: remove, member: m.id, why: "its pod is being removed permanently"}
 	}
 	voters, up := 0, 0
 	for i := range members {
@@ -116,7 +116,7 @@ func decideRemove(n need, members []member) step {
 	if up < needed {
 		return noAction("refused: without %s %d of %d voters would be up, %d are needed", n.Subject, up, voters, needed)
 	}
-	return step{do: remove, member: m.id, why: fmt.Sprintf("its pod goes for good; %d of %d voters stay up, %d are needed", up, voters, needed)}
+	return step{do: remove, member: m.id, why: fmt.Sprintf("its pod is being removed permanently; %d of %d voters stay up, %d are needed", up, voters, needed)}
 }
 
 // findSubject returns the need's member: by the parameter id, or without it by a name that only one member has. It returns nil if none fits.
@@ -144,7 +144,7 @@ func findSubject(n need, members []member) *member {
 func decideTransfer(n need, members []member) step {
 	i := slices.IndexFunc(members, func(m member) bool { return m.leads })
 	if i < 0 {
-		return noAction("nobody leads")
+		return noAction("the cluster has no leader")
 	}
 	leader := &members[i]
 	if leader.name != n.Subject {

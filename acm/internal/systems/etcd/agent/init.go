@@ -61,7 +61,7 @@ func Init(ctx context.Context, o InitOptions) error {
 	}
 	list, err := askPeers(ctx, o, peers, func(m listedMember) bool { return m.ID == dataOwner || slices.Contains(m.PeerURLs, own) })
 	if err != nil {
-		o.Log.Warn("nobody can say who is a member; starting as it is", "error", err.Error())
+		o.Log.Warn("no peer returned the member list; starting without checking the data", "error", err.Error())
 		return nil
 	}
 	return checkDataOwner(o, own, dataOwner, list)

@@ -45,7 +45,7 @@ func memberIDOfData(dir string) (uint64, error) {
 			return id, nil
 		}
 	}
-	return 0, fmt.Errorf("reading etcd's log %s: it does not tell whose it is", files[0])
+	return 0, fmt.Errorf("reading etcd's log %s: it has no metadata record with the member ID", files[0])
 }
 
 // nextRecord reads one record, and returns its message without the padding.
@@ -61,7 +61,7 @@ func nextRecord(r io.Reader) ([]byte, error) {
 		padding = field >> 56 & 7
 	}
 	if size == 0 || size > maxRecordBytes {
-		return nil, errors.New("it is no such log")
+		return nil, errors.New("a record has an invalid length")
 	}
 	record := make([]byte, size+padding)
 	if _, err := io.ReadFull(r, record); err != nil {

@@ -81,7 +81,7 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 	log := agent.NewLog(o.Log)
 	report := o.recoverPosition(ctx)
 	report.Pod = o.Pod
-	log.InfoIfChanged("position", "recovered how far the data is", "position", report.Position, "trouble", report.LastError)
+	log.InfoIfChanged("position", "recovered the position of the data", "position", report.Position, "trouble", report.LastError)
 	stop, err := o.serveReport(report)
 	if err != nil {
 		return nil, err
@@ -172,14 +172,14 @@ func (o Options) serveReport(r client.Report) (stop func(), err error) {
 	}
 	listener, err := net.Listen("tcp", net.JoinHostPort(o.Address, strconv.Itoa(o.ports.Agent)))
 	if err != nil {
-		return nil, fmt.Errorf("listening for whoever asks how far the data is: %w", err)
+		return nil, fmt.Errorf("listening on the agent's port: %w", err)
 	}
 	server := &http.Server{ReadHeaderTimeout: headerTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, "%s", text)
 	})}
 	go func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			o.Log.Error("nobody can ask anymore how far the data is", "error", err.Error())
+			o.Log.Error("stopped serving the position of the data on the agent's port", "error", err.Error())
 		}
 	}()
 	return func() { _ = server.Close() }, nil

@@ -56,15 +56,15 @@ func decideStart(me client.Report, bootstrap string, peers map[string]peer) (ver
 	}
 	switch {
 	case own == nil:
-		return wait, "no member runs, and it is not known how far this one's data is"
+		return wait, "no member runs, and the position of this member's data could not be recovered"
 	case len(ahead) > 0:
 		return wait, "no member runs, and others go before this one: " + strings.Join(ahead, ", ")
 	case bootstrap != bootstrapFor(*own):
-		return askToBegin, fmt.Sprintf("no member runs; it waits for the order to begin the cluster at %s", own)
+		return askToBegin, fmt.Sprintf("no member runs; waiting for approval to begin the cluster at %s", own)
 	case len(unsure) > 0:
-		return wait, "it cannot be told whether a member runs at " + strings.Join(unsure, ", ")
+		return wait, "cannot determine whether a member runs at " + strings.Join(unsure, ", ")
 	}
-	return begin, "it was ordered, and no member runs"
+	return begin, "the policy has approved the bootstrap, and no member runs"
 }
 
 // goesBefore reports whether the peer should begin the cluster in place of this member: its data is ahead, or equal and its pod's

@@ -36,7 +36,7 @@ func TestHowAMemberStarts(t *testing.T) {
 			own: at(9), bootstrap: history + ":9", peers: map[string]peer{"b": {runs: true}, "c": off(at(3))}, want: join, why: "runs at b",
 		},
 		"a member of unknown position joins, too":                     {peers: map[string]peer{"b": {runs: true}}, want: join},
-		"and begins nothing":                                          {bootstrap: history + ":9", peers: map[string]peer{"b": off(at(3))}, want: wait, why: "not known how far"},
+		"and begins nothing":                                          {bootstrap: history + ":9", peers: map[string]peer{"b": off(at(3))}, want: wait, why: "could not be recovered"},
 		"the most advanced asks":                                      {own: at(148), peers: map[string]peer{"b": off(at(138)), "c": off(at(132))}, want: askToBegin, why: "148"},
 		"the others wait for it":                                      {own: at(138), peers: map[string]peer{"a": off(at(148)), "c": off(at(132))}, want: wait, why: "a at " + history + ":148"},
 		"of equal ones the first by name asks":                        {own: at(138), peers: map[string]peer{"a": {off: true, pod: "db-2", position: at(138)}}, want: askToBegin},

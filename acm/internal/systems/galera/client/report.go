@@ -32,7 +32,7 @@ var recovered = regexp.MustCompile(`(?:WSREP:|\[WSREP\]) Recovered position:\s*(
 func Recovered(log string) (Position, error) {
 	found := recovered.FindAllStringSubmatch(log, -1)
 	if found == nil {
-		return Position{}, fmt.Errorf("no recovered position in the server's words: %s", log[max(0, len(log)-500):])
+		return Position{}, fmt.Errorf("no recovered position in the output of --wsrep-recover: %s", log[max(0, len(log)-500):])
 	}
 	last := found[len(found)-1]
 	seqno, err := strconv.ParseInt(last[2], 10, 64)

@@ -33,7 +33,7 @@ const (
 
 var (
 	errTooDeep   = fmt.Errorf("answers with documents that are nested more than %d deep", maxDepth)
-	errMalformed = errors.New("answers with something else than one plain BSON document")
+	errMalformed = errors.New("answers with something other than one plain BSON document")
 )
 
 // dialer creates connections that reject replies which the driver would not survive. The driver trusts the server on how large a

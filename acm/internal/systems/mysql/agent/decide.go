@@ -53,7 +53,7 @@ func decideStart(own *client.State, bootstrap string, peers map[string]peer) (ve
 	case len(ahead) > 0:
 		return wait, "there is no group, and others go before this server: " + strings.Join(ahead, ", ")
 	case bootstrap == position && len(unsure) > 0:
-		return wait, "it cannot be told whether there is a group at " + strings.Join(unsure, ", ")
+		return wait, "cannot determine whether there is a group at " + strings.Join(unsure, ", ")
 	case bootstrap == position:
 		return begin, "the policy has approved it, and there is no group"
 	case position == client.NoData && len(silent) > 0:

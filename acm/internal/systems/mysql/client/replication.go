@@ -62,7 +62,7 @@ func readReplication(ctx context.Context, db *sql.DB) (r *Replication, err error
 		}
 	}
 	if r.Variables["server_id"] == "" {
-		return nil, errors.New("tells no server_id; is it MySQL or MariaDB?")
+		return nil, errors.New("reports no server_id; is it MySQL or MariaDB?")
 	}
 	// MariaDB has no UUID, and shows named connections only with ALL. MySQL has the new words since 8.0.22, and only those since 8.4.
 	statusQueries := []string{"SHOW ALL SLAVES STATUS"}

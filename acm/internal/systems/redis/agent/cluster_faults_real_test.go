@@ -57,7 +57,7 @@ func TestAgentUnderFaults(t *testing.T) {
 	t.Log("a removal stops before the reset, and is called off")
 	id := p.sees(6).Self.ID
 	require.NoError(t, os.Remove(filepath.Join(p.dir, p.Pod(6))))
-	p.says(6, "cannot tell what is needed") // so the agent does nothing, as if it were dead
+	p.says(6, "cannot read the pod's needs") // so the agent does nothing, as if it were dead
 	for _, i := range six {
 		require.NoError(t, (&clusterAgent{}).sendCommand(t.Context(), p.server(i), "CLUSTER", "FORGET", id))
 	}

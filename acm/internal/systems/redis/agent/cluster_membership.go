@@ -179,7 +179,7 @@ func (a *clusterAgent) forgetReplacedNode(ctx context.Context, v *client.View) (
 			return n.ID != dead.ID && n.Host == dead.Host && isLive
 		}
 		if slices.ContainsFunc(v.Nodes, isReplacement) {
-			return "forgets a node whose pod " + dead.Host + " is back as another one", a.sendCommand(ctx, a.o.Server, "CLUSTER", "FORGET", dead.ID)
+			return "forgets a node whose pod " + dead.Host + " is back with a new node ID", a.sendCommand(ctx, a.o.Server, "CLUSTER", "FORGET", dead.ID)
 		}
 	}
 	return "", nil

@@ -100,7 +100,7 @@ func (a *clusterAgent) nodesToNotify(ctx context.Context, v *client.View) (other
 			continue
 		}
 		if a.addressOf(n) == "" {
-			return nil, agent.Waiting("the node at " + n.Address + " answers in no pod, and has to forget it too")
+			return nil, agent.Waiting("the node at " + n.Address + " must also get CLUSTER FORGET, but answers in no pod")
 		}
 		if err := a.mayCall(ctx, a.addressOf(n), "CLUSTER", "FORGET", "no-node"); err != nil {
 			return nil, err

@@ -19,7 +19,7 @@ func RunWithSentinels(ctx context.Context, o Options, sentinels []string) {
 // newestSentinelView asks each Sentinel, and returns the address and the view of the one with the highest epoch.
 // It fails if none names a master.
 func newestSentinelView(ctx context.Context, secrets client.Secrets, name string, sentinels []string) (sentinel string, best *client.Watch, err error) {
-	failures := []error{errors.New("no Sentinel tells who is master")}
+	failures := []error{errors.New("no Sentinel reports a master")}
 	for _, address := range sentinels {
 		c := secrets.Sentinel(address)
 		seen, err := queryWithTimeout(ctx, c, func(ctx context.Context, c *client.Client) (*client.Watch, error) {

@@ -48,7 +48,7 @@ type candidate struct {
 func (c candidate) readState(ctx context.Context) (*client.Server, error) {
 	s, err := queryWithTimeout(ctx, c.client, client.AskServer)
 	if err == nil && s.RunID() != c.runID {
-		return nil, errors.New("another server answers")
+		return nil, errors.New("another server process answers at its address")
 	}
 	return s, err
 }
@@ -187,7 +187,7 @@ func (h *handover) checkCandidatesInSync(ctx context.Context, bytes int64) error
 // pauseWrites pauses all writing clients, and then waits until every candidate has all writes.
 func (h *handover) pauseWrites(ctx context.Context) error {
 	if err := h.own.Do(ctx, "CLIENT", "PAUSE", h.pause.Milliseconds(), "WRITE").Err(); err != nil {
-		return fmt.Errorf("holding the clients: %w", err)
+		return fmt.Errorf("pausing writes: %w", err)
 	}
 	paused, err := queryWithTimeout(ctx, h.own, client.AskServer)
 	if err != nil {

@@ -122,7 +122,7 @@ func (s *situation) chooseMaster() (address, wait string) {
 	case s.begins:
 		return s.first, ""
 	}
-	return "", "no Sentinel tells who is master"
+	return "", "no Sentinel reports a master"
 }
 
 // askSentinels updates the master that the Sentinels name, and its replicas. Without an answer it clears them.

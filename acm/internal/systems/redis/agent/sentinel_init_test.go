@@ -18,7 +18,7 @@ func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
 	}{
 		"the first pods follow the first one":                         {situation{begins: true}, first, ""},
 		"which is master itself":                                      {situation{begins: true, first: own}, own, ""},
-		"later it has no special part":                                {situation{first: own}, "", "no Sentinel tells"},
+		"later it has no special part":                                {situation{first: own}, "", "no Sentinel reports a master"},
 		"nor when its disk is new":                                    {situation{first: own, namedMaster: other}, other, ""},
 		"the Sentinels' word counts":                                  {situation{namedMaster: other, hasRun: true, formerMaster: another, hasData: true, begins: true}, other, ""},
 		"a replica goes on as one when nobody answers":                {situation{hasRun: true, formerMaster: other, hasData: true}, other, ""},

@@ -275,5 +275,5 @@ func TestASentinelThatWatchesNothingIsNamedWithThatReason(t *testing.T) {
 	defer func() { _ = c.Close() }()
 	wait.For(t, "the Sentinel to drop its master", func() bool { return c.Do(t.Context(), "SENTINEL", "REMOVE", masterName).Err() == nil })
 	_, _, err := newestSentinelView(t.Context(), client.Secrets{}, masterName, []string{address})
-	require.EqualError(t, err, "no Sentinel tells who is master\n"+address+": it watches no master")
+	require.EqualError(t, err, "no Sentinel reports a master\n"+address+": it watches no master")
 }
