@@ -24,7 +24,7 @@ package systems
 //   - MongoDB's clusterTime has another type, and the driver panics. The driver never gets the packet.
 //     (../cli/replies_test.go "a false time")
 //   - A number is NaN or infinite. It counts as unknown. (common/ask/each_test.go "FuzzNumber")
-//   - An answer tells no lag, or null, which is less than any number. In truth nothing is known of it: MySQL tells none
+//   - An answer has no lag, or null, which is less than any number. In truth nothing is known of it: MySQL reports none
 //     once replication is broken. (../facts/httpjson/compare_test.go "TestWhatIsNotToldIsLessThanNothing")
 //   - An HTTP server answers 404 or 503. In truth that may mean "none", or be a valid answer; the settings say which.
 //     (../facts/httpjson/status_test.go "TestTheSettingsSayWhatAnotherStatusMeans")

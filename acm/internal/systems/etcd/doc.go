@@ -13,7 +13,7 @@
 //   - lag: entries of the raft log that the leader has committed and the member has not applied.
 //   - caught_up: the member follows the leader, and lag is at most 500.
 //   - A registered member without a pod is down. It has a row under its member name. A learner that has never run has
-//     no row: its pod is still to be made.
+//     no row: its pod is still to be created.
 //   - raw.etcd.members: {version, db_size, raft_term, errors} of each pod that answers.
 //   - raw.etcd.registered: the member list, as {id, name, peer_urls, learner, started, pod}. id is hexadecimal, as in
 //     etcdctl. started says whether the member has ever run; name is empty until then. pod is absent when no pod runs

@@ -26,7 +26,7 @@
 //     if that is less. A node without a pod is called node-<number>.
 //   - All shards are unknown when one topic's settings are unknown, or a broker holds an unlisted topic. Kafka hides
 //     topics that the user may not describe, so the brokers' disks are checked once a minute.
-//   - Nothing is known of any node while nodes of different clusters answer. A node that is only a controller tells its
+//   - Nothing is known of any node while nodes of different clusters answer. A node that is only a controller reports its
 //     cluster to users with Alter on the cluster.
 //   - raw.kafka.nodes: the node number, by pod.
 //   - raw.kafka.replaced: node and directory of the voter that a pod's node was before it got a new disk, by pod; absent

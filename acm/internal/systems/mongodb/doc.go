@@ -9,7 +9,7 @@
 //     without a pod is called by its host.
 //   - healthy: the server answers and, if it is a member, the primary reaches it. False when the pod does not run, or
 //     is unready and refuses connections. A time-out is unknown.
-//   - caught_up: the member is the primary, a secondary or an arbiter, by its own word and by the primary's.
+//   - caught_up: the member is the primary, a secondary or an arbiter, in its own status and in the primary's.
 //   - lag: seconds by which the primary sees the member behind, less secondaryDelaySecs.
 //   - shards: one, called data, on the members that vote, have data and are not delayed; unknown without a primary.
 //     min_in_sync is writeMajorityCount.

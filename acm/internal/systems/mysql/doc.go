@@ -10,7 +10,7 @@
 //     does not run, or is unready and refuses connections. A time-out is unknown.
 //   - caught_up: the member is healthy and ONLINE.
 //   - lag: transactions that the member has received and not applied.
-//   - A member without a pod is the row "member-<UUID>". It votes, may lead, and is as well as the pods see it. Once the
+//   - A member without a pod is the row "member-<UUID>". It votes and may lead. Its health is what the pods report. Once the
 //     group has forgotten it, it counts as down for ten minutes, or until the ACM restarts.
 //   - raw.mysql.members: {state, lag} of the pods that answer, and of the members without a pod.
 //   - raw.mysql.group: the pods that are in a group, with or without a majority; absent when no pod answers.

@@ -3,16 +3,16 @@
 //
 // Facts, and where they come from:
 //
-//   - role: leader is the only server that follows nobody. Replicas are followers, and those with a delay observers.
-//   - voter: nobody. election: never in progress. It has no leader while the primary is away, or there are several.
+//   - role: leader is the only server without a source. Replicas are followers, and those with a delay observers.
+//   - voter: no member. election: never in progress. It has no leader while the primary is away, or there are several.
 //   - healthy: the server answers. A replica that is cut off from a primary that is up, or stopped by an error, is not.
 //   - lag: bytes of the primary's binary log that a replica has not applied.
 //   - caught_up: the replica receives and applies, its source lists it, and it is at most 1 MiB behind. A delayed
 //     replica always is, so that nobody waits for it.
-//   - A primary or replica without a pod has a row that is named by its host. It is as well as the pods see it. A
+//   - A primary or replica without a pod has a row that is named by its host. Its health is what the pods report. A
 //     replica that has gone counts as down for ten minutes, or until the ACM restarts.
 //   - shards: one, called data, while there is a leader. in_sync are the primary and the followers that are caught up.
-//   - raw.mysql-replication.primaries: the servers that follow nobody, and the sources without a pod. A replica that is
+//   - raw.mysql-replication.primaries: the servers without a source, and the sources without a pod. A replica that is
 //     refused a log that the primary has not purged adds former-primary-of-POD.
 //   - raw.mysql-replication.primary: the only one of them, also while it is down. Absent if that is unknown.
 //   - raw.mysql-replication.volatile: the primary writes nothing to disk. Only Redis can.

@@ -1,4 +1,4 @@
-// Package patroni asks Patroni 2.1 or newer, in each pod, how its PostgreSQL is. The port of the REST interface is
+// Package patroni asks Patroni 2.1 or newer, in each pod, for the state of PostgreSQL. The port of the REST interface is
 // 8008, the manifest's "port", or the pod's annotation assent.dev/patroni-port. A member's name must be its pod's name.
 //
 // Facts, and where they come from:
@@ -19,7 +19,7 @@
 //   - raw.patroni.members: {state, role, timeline, lag} by pod, of those that answer. A replica that must never lead
 //     also has held_back: the bytes that it has received and not replayed.
 //   - raw.patroni.primaries: the pods that run as a primary, with or without the lock.
-//   - raw.patroni.detached: the running replicas that are on another timeline than the leader, or that nobody sends to.
+//   - raw.patroni.detached: the running replicas that are on another timeline than the leader, or that have no WAL sender.
 //   - raw.patroni.candidates: the pods that a switchover could go to. They are caught up, neither nofailover nor
 //     failover_priority nor a failed watchdog bars them, and in synchronous mode they are synchronous standbys.
 //   - raw.patroni.synchronous_mode: whether it is on; never in a standby cluster.

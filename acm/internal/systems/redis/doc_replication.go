@@ -13,7 +13,7 @@
 //
 // Where CONFIG is turned off, a primary without appendonly counts as volatile, and needed is at most 1.
 //
-// Dragonfly tells no offset of a primary. Its lag is in records of the journal, as the primary lists it, and a replica is caught up
+// Dragonfly reports no offset of a primary. Its lag is in records of the journal, as the primary lists it, and a replica is caught up
 // within 10,000. It is volatile without a dbfilename.
 //
 // Sources: the Redis documentation of replication, runs against Redis 7.0.15 and Valkey 9.1, and Dragonfly's server_family.cc.
