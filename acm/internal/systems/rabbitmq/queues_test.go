@@ -31,7 +31,7 @@ func queuesOf(t *testing.T, queues, hosts, exchanges string) ([]queue, error) {
 func TestQueuesThatAreHiddenFromTheUserLeaveAllUnknown(t *testing.T) {
 	const both = `[{"name":"/"},{"name":"tenant"}]`
 	_, err := queuesOf(t, `[]`, both, `[{"vhost":"/"},{"vhost":"/"}]`)
-	require.ErrorContains(t, err, "queues of virtual host tenant are hidden from the user; let it in")
+	require.ErrorContains(t, err, "queues of virtual host tenant are hidden from the user; give the user access")
 	require.ErrorContains(t, err, "rabbitmqctl set_permissions -p tenant USER")
 	found, err := queuesOf(t, `[]`, both, `[{"vhost":"/"},{"vhost":"tenant"}]`)
 	require.NoError(t, err)

@@ -74,7 +74,7 @@ func TestWhatANeedComesDownTo(t *testing.T) {
 		"who does not lead has nothing to hand over":   {hands(1), voters(3), nothing, 0, "etcd-0 leads"},
 		"nobody takes over who is not caught up":       {hands(0), voters(1), nothing, 0, "no other voter"},
 		"without a leader there is nothing to move":    {hands(0), change(voters(3), 0, down), nothing, 0, "the cluster has no leader"},
-		"what is not known is left to somebody else":   {need{Action: "shards.move"}, voters(3), nothing, 0, "knows no shards.move"},
+		"what is not known is left to somebody else":   {need{Action: "shards.move"}, voters(3), nothing, 0, "does not support the action shards.move"},
 		"of two with one name none goes without an id": {goes(1), change(voters(3), 2, func(m *member) { m.name = "etcd-1" }), nothing, 0, "no member"},
 	} {
 		t.Run(name, func(t *testing.T) {
