@@ -67,18 +67,18 @@ func TestWhatANeedComesDownTo(t *testing.T) {
 		"of two that are up one goes":                  {goes(1), voters(2), remove, 0xa1, "1 of 2 voters stay up, 1 are needed"},
 		"but not while the other is down":              {goes(1), change(voters(2), 0, down), nothing, 0, "refused"},
 		"the last one stays":                           {goes(0), voters(1), nothing, 0, "refused"},
-		"a learner may always go":                      {goes(2), change(change(voters(3), 1, down), 2, learning), remove, 0xa2, "for good"},
+		"a learner may always go":                      {goes(2), change(change(voters(3), 1, down), 2, learning), remove, 0xa2, "removed permanently"},
 		"leadership goes to the first by name":         {hands(0), voters(3), transfer, 0xa1, "next is etcd-1"},
 		"that is caught up":                            {hands(0), change(voters(3), 1, func(m *member) { m.applied = 1000 - maxBehind - 1 }), transfer, 0xa2, "next is etcd-2"},
 		"and answers, and votes":                       {hands(0), change(change(voters(4), 1, down), 2, learning), transfer, 0xa3, "next is etcd-3"},
 		"who does not lead has nothing to hand over":   {hands(1), voters(3), nothing, 0, "etcd-0 leads"},
 		"nobody takes over who is not caught up":       {hands(0), voters(1), nothing, 0, "no other voter"},
-		"without a leader there is nothing to move":    {hands(0), change(voters(3), 0, down), nothing, 0, "nobody leads"},
-		"what is not known is left to somebody else":   {need{Action: "shards.move"}, voters(3), nothing, 0, "knows no shards.move"},
+		"without a leader there is nothing to move":    {hands(0), change(voters(3), 0, down), nothing, 0, "the cluster has no leader"},
+		"what is not known is left to somebody else":   {need{Action: "shards.move"}, voters(3), nothing, 0, "does not support the action shards.move"},
 		"of two with one name none goes without an id": {goes(1), change(voters(3), 2, func(m *member) { m.name = "etcd-1" }), nothing, 0, "no member"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := decide(c.need, c.members)
+			got := decideStep(c.need, c.members)
 			require.Equal(t, c.do, got.do, got.why)
 			require.Equal(t, c.member, got.member)
 			require.Contains(t, got.why, c.why)
@@ -95,7 +95,7 @@ func TestNoRemovalLeavesFewerThanAMajority(t *testing.T) {
 			}
 		}
 		gone := rapid.IntRange(0, len(list)-1).Draw(t, "gone")
-		if decide(goes(gone), list).do != remove {
+		if decideStep(goes(gone), list).do != remove {
 			return
 		}
 		up := 0

@@ -19,20 +19,20 @@ type Position struct {
 	Seqno int64  `json:"seqno"`
 }
 
-// Empty says whether there is no data. A history without a number is none either.
+// Empty reports whether there is no data. A history without a sequence number also counts as none.
 func (p Position) Empty() bool { return p.UUID == "" || p.UUID == NoHistory || p.Seqno < 0 }
 
-// String is the position as Galera writes it.
+// String formats the position as Galera does.
 func (p Position) String() string { return fmt.Sprintf("%s:%d", p.UUID, p.Seqno) }
 
-// recovered is how MariaDB says it; MySQL writes [WSREP] in place of WSREP:
+// recovered matches the log line with the position. MariaDB writes "WSREP:", and MySQL "[WSREP]".
 var recovered = regexp.MustCompile(`(?:WSREP:|\[WSREP\]) Recovered position:\s*([0-9a-fA-F-]{36}):(-?\d+)`)
 
 // Recovered finds the position in what the server prints with --wsrep-recover.
 func Recovered(log string) (Position, error) {
 	found := recovered.FindAllStringSubmatch(log, -1)
 	if found == nil {
-		return Position{}, fmt.Errorf("no recovered position in the server's words: %s", log[max(0, len(log)-500):])
+		return Position{}, fmt.Errorf("no recovered position in the output of --wsrep-recover: %s", log[max(0, len(log)-500):])
 	}
 	last := found[len(found)-1]
 	seqno, err := strconv.ParseInt(last[2], 10, 64)

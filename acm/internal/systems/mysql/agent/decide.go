@@ -13,7 +13,7 @@ import (
 type peer struct {
 	// state is nil when it does not answer.
 	state *client.State
-	// off: it refuses connections, so it is in no group.
+	// off is true if it refuses connections, so it is in no group.
 	off bool
 }
 
@@ -27,20 +27,22 @@ const (
 	wait       verb = "wait"
 )
 
-// decide says what a server outside the group does, and why: see the package comment. Peers are by address.
-func decide(own *client.State, bootstrap string, peers map[string]peer) (verb, string) {
+// decideStart returns what a server outside the group does next, and why: see the package comment. peers are by address.
+func decideStart(own *client.State, bootstrap string, peers map[string]peer) (verb, string) {
 	var minority, ahead, unsure, silent []string
 	for _, address := range slices.Sorted(maps.Keys(peers)) {
-		switch p := peers[address]; {
+		p := peers[address]
+		switch {
 		case p.off:
 			silent = append(silent, address)
 		case p.state == nil:
-			unsure, silent = append(unsure, address), append(silent, address)
+			unsure = append(unsure, address)
+			silent = append(silent, address)
 		case p.state.HasMajority():
 			return join, "a member of the group is at " + address
 		case p.state.Own().Votes():
 			minority = append(minority, address)
-		case p.state.Before(own):
+		case p.state.GoesBefore(own):
 			ahead = append(ahead, address+" at "+p.state.Position().Name())
 		}
 	}
@@ -51,7 +53,7 @@ func decide(own *client.State, bootstrap string, peers map[string]peer) (verb, s
 	case len(ahead) > 0:
 		return wait, "there is no group, and others go before this server: " + strings.Join(ahead, ", ")
 	case bootstrap == position && len(unsure) > 0:
-		return wait, "it cannot be told whether there is a group at " + strings.Join(unsure, ", ")
+		return wait, "cannot determine whether there is a group at " + strings.Join(unsure, ", ")
 	case bootstrap == position:
 		return begin, "the policy has approved it, and there is no group"
 	case position == client.NoData && len(silent) > 0:
