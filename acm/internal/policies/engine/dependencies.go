@@ -15,8 +15,8 @@ type selection struct {
 	keys  map[string]*selection
 }
 
-// add selects what a path may lead to: everything below its constant beginning.
-func (s *selection) add(path ast.Ref) {
+// addPath selects everything below the constant prefix of a path.
+func (s *selection) addPath(path ast.Ref) {
 	for _, term := range path {
 		key, constant := term.Value.(ast.String)
 		if s.whole || !constant {
@@ -30,36 +30,37 @@ func (s *selection) add(path ast.Ref) {
 		}
 		s = s.keys[string(key)]
 	}
-	s.whole, s.keys = true, nil
+	s.whole = true
+	s.keys = nil
 }
 
-// has says whether anything of a key is selected.
-func (s *selection) has(key string) bool { return s.whole || s.keys[key] != nil }
+// hasKey reports whether anything at or below the key is selected.
+func (s *selection) hasKey(key string) bool { return s.whole || s.keys[key] != nil }
 
-// below is the selection within a key that s has.
-func (s *selection) below(key string) *selection {
+// belowKey returns the selection below a key. It requires hasKey.
+func (s *selection) belowKey(key string) *selection {
 	if s.whole {
 		return s
 	}
 	return s.keys[key]
 }
 
-// paths lead to the selected parts, in sort order.
-func (s *selection) paths() [][]string {
+// selectedPaths returns the paths of the selected parts, sorted.
+func (s *selection) selectedPaths() [][]string {
 	if s.whole {
 		return [][]string{nil}
 	}
 	var all [][]string
-	for _, key := range sorted(s.keys) {
-		for _, rest := range s.keys[key].paths() {
-			all = append(all, slices.Insert(rest, 0, key))
+	for _, key := range sortedKeys(s.keys) {
+		for _, tail := range s.keys[key].selectedPaths() {
+			all = append(all, slices.Insert(tail, 0, key))
 		}
 	}
 	return all
 }
 
-// dependencies are what some documents may read, themselves or through other rules. They follow from the text of the
-// rules, so they hold for every question.
+// dependencies are what some documents may read, themselves or through other rules. They follow from the text of the rules, so they hold
+// for every input.
 type dependencies struct {
 	compiler *ast.Compiler
 	// checks are those that may be in force.
@@ -76,41 +77,47 @@ var (
 // gatherers are the rules of package acm that read data.acm.checks[check] only for the keys of input.options.
 var gatherers = []ast.Var{"deny", "defer", "warn", "notes"}
 
+// dependenciesOf returns what the documents may read if only the selected checks are enabled.
 func dependenciesOf(compiler *ast.Compiler, checks *selection, documents ...ast.Ref) *dependencies {
 	d := &dependencies{compiler: compiler, checks: checks, rules: map[*ast.Rule]bool{}}
 	for _, document := range documents {
-		d.follow(document)
+		d.addRef(document)
 	}
 	return d
 }
 
-// follow adds one reference. The compiler has resolved all imports, and a bare input or data is a reference too.
-func (d *dependencies) follow(ref ast.Ref) {
+// addRef adds a reference, and the rules that it may lead to. The compiler has resolved all imports, and a bare input or data is a
+// reference too.
+func (d *dependencies) addRef(ref ast.Ref) {
 	switch {
 	case ref.HasPrefix(ast.InputRootRef):
-		d.input.add(ref[1:])
+		d.input.addPath(ref[1:])
 	case ref.HasPrefix(ast.DefaultRootRef):
-		d.data.add(ref[1:])
+		d.data.addPath(ref[1:])
 		for _, rule := range d.compiler.GetRulesDynamicWithOpts(ref, ast.RulesOptions{IncludeHiddenModules: true}) {
-			d.enter(rule)
+			d.addRule(rule)
 		}
 	}
 }
 
-func (d *dependencies) enter(rule *ast.Rule) {
+// addRule adds a rule and its references. In one of the gatherers, a reference to any check counts only for the checks that may be
+// enabled.
+func (d *dependencies) addRule(rule *ast.Rule) {
 	if d.rules[rule] {
 		return
 	}
 	d.rules[rule] = true
-	narrow := !d.checks.whole && rule.Module.Package.Path.Equal(libraryRef) && slices.Contains(gatherers, rule.Head.Name)
+	isGatherer := rule.Module.Package.Path.Equal(libraryRef) && slices.Contains(gatherers, rule.Head.Name)
+	narrow := !d.checks.whole && isGatherer
 	at := len(checksRef)
 	ast.WalkRefs(rule, func(ref ast.Ref) bool {
-		if !narrow || !ref.HasPrefix(checksRef) || len(ref) == at || ref[at].IsGround() {
-			d.follow(ref)
+		toAnyCheck := ref.HasPrefix(checksRef) && len(ref) > at && !ref[at].IsGround()
+		if !narrow || !toAnyCheck {
+			d.addRef(ref)
 			return false
 		}
 		for check := range d.checks.keys {
-			d.follow(checksRef.Append(ast.StringTerm(check)).Concat(ref[at+1:]))
+			d.addRef(checksRef.Append(ast.StringTerm(check)).Concat(ref[at+1:]))
 		}
 		return false
 	})

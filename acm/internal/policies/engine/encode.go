@@ -16,45 +16,46 @@ type encoder func(reflect.Value) *ast.Term
 
 var encoders sync.Map // reflect.Type -> encoder
 
-// encode gives the term that the value's JSON would parse to, with two differences that the contract wants:
-// nil maps and slices are empty, never null, and null elements are left out.
-func encode[T any](v *T) *ast.Term {
+// encodeTerm returns the term that the value's JSON would parse to, with two differences that the contract requires: nil maps and slices
+// are empty, never null, and null elements are left out.
+func encodeTerm[T any](v *T) *ast.Term {
 	if v == nil {
 		return nil
 	}
 	return encoderOf(reflect.TypeFor[T]())(reflect.ValueOf(v).Elem())
 }
 
-// encoderOf plans a type once, so that encoding itself looks no names and tags up.
+// encoderOf returns the cached encoder of a type, so that encoding itself looks up no names and tags.
 func encoderOf(t reflect.Type) encoder {
 	if found, ok := encoders.Load(t); ok {
 		return found.(encoder)
 	}
-	planned, _ := encoders.LoadOrStore(t, plan(t, everything))
+	planned, _ := encoders.LoadOrStore(t, newEncoder(t, everything))
 	return planned.(encoder)
 }
 
 // everything selects a whole value.
 var everything = &selection{whole: true}
 
-// encoderFor may leave out what is not selected.
+// encoderFor returns an encoder that may leave out what is not selected.
 func encoderFor(t reflect.Type, s *selection) encoder {
 	if s.whole || reused[t] {
 		return encoderOf(t)
 	}
-	return plan(t, s)
+	return newEncoder(t, s)
 }
 
-func plan(t reflect.Type, s *selection) encoder {
+// newEncoder builds the encoder for the selected parts of a type. It panics for a type that no input has.
+func newEncoder(t reflect.Type, s *selection) encoder {
 	switch t.Kind() {
 	case reflect.Pointer:
-		return planPointer(t, s)
+		return newPointerEncoder(t, s)
 	case reflect.Struct:
-		return planStruct(t, s)
+		return newStructEncoder(t, s)
 	case reflect.Map:
-		return planMap(t, s)
+		return newMapEncoder(t, s)
 	case reflect.Slice:
-		return planSlice(t)
+		return newSliceEncoder(t)
 	case reflect.Interface:
 		return func(v reflect.Value) *ast.Term { return ast.NewTerm(ast.MustInterfaceToValue(v.Interface())) }
 	case reflect.String:
@@ -64,21 +65,21 @@ func plan(t reflect.Type, s *selection) encoder {
 	case reflect.Int, reflect.Int32, reflect.Int64:
 		return func(v reflect.Value) *ast.Term { return ast.InternedTerm(int(v.Int())) }
 	case reflect.Float64:
-		return func(v reflect.Value) *ast.Term { return number(v.Float()) }
+		return func(v reflect.Value) *ast.Term { return numberTerm(v.Float()) }
 	default:
 		panic(fmt.Sprintf("a policy cannot be given a %s", t))
 	}
 }
 
-// number omits NaN and infinity, which JSON lacks. A policy sees them as unknown.
-func number(f float64) *ast.Term {
+// numberTerm returns the term of a number. It returns nil for NaN and infinity, which JSON lacks, so a policy sees them as unknown.
+func numberTerm(f float64) *ast.Term {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return nil
 	}
 	return ast.NewTerm(ast.Number(strconv.FormatFloat(f, 'f', -1, 64)))
 }
 
-func planPointer(t reflect.Type, s *selection) encoder {
+func newPointerEncoder(t reflect.Type, s *selection) encoder {
 	elem := encoderFor(t.Elem(), s)
 	return func(v reflect.Value) *ast.Term {
 		if v.IsNil() {
@@ -99,7 +100,7 @@ type field struct {
 
 const maxFields = 28
 
-func planStruct(t reflect.Type, s *selection) encoder {
+func newStructEncoder(t reflect.Type, s *selection) encoder {
 	fields := fieldsOf(t, s)
 	return func(v reflect.Value) *ast.Term {
 		var room [maxFields][2]*ast.Term // on the stack; more fields would only be slower
@@ -116,10 +117,10 @@ func fieldsOf(t reflect.Type, s *selection) []field {
 			continue
 		}
 		tag, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if tag == "" || tag == "-" || !s.has(tag) {
+		if tag == "" || tag == "-" || !s.hasKey(tag) {
 			continue
 		}
-		fields = append(fields, field{index: i, key: ast.StringTerm(tag), omitEmpty: options == "omitempty", encode: encoderFor(f.Type, s.below(tag))})
+		fields = append(fields, field{index: i, key: ast.StringTerm(tag), omitEmpty: options == "omitempty", encode: encoderFor(f.Type, s.belowKey(tag))})
 	}
 	return fields
 }
@@ -141,7 +142,7 @@ func appendFields(pairs [][2]*ast.Term, fields []field, v reflect.Value) [][2]*a
 	return pairs
 }
 
-// isEmpty is encoding/json's notion of omitempty.
+// isEmpty reports whether encoding/json's omitempty would leave the value out.
 func isEmpty(v reflect.Value) bool {
 	if v.Kind() == reflect.Map || v.Kind() == reflect.Slice {
 		return v.Len() == 0
@@ -149,7 +150,7 @@ func isEmpty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-func planMap(t reflect.Type, s *selection) encoder {
+func newMapEncoder(t reflect.Type, s *selection) encoder {
 	elem := encoderOf(t.Elem())
 	return func(v reflect.Value) *ast.Term {
 		if v.Len() == 0 {
@@ -158,7 +159,7 @@ func planMap(t reflect.Type, s *selection) encoder {
 		pairs := make([][2]*ast.Term, 0, v.Len())
 		for it := v.MapRange(); it.Next(); {
 			key := it.Key().String()
-			if !s.has(key) {
+			if !s.hasKey(key) {
 				continue
 			}
 			if term := elem(it.Value()); term != nil {
@@ -169,7 +170,7 @@ func planMap(t reflect.Type, s *selection) encoder {
 	}
 }
 
-func planSlice(t reflect.Type) encoder {
+func newSliceEncoder(t reflect.Type) encoder {
 	elem := encoderOf(t.Elem())
 	return func(v reflect.Value) *ast.Term {
 		if v.Len() == 0 {

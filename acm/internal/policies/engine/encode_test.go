@@ -36,7 +36,7 @@ func encodesAsJSON[T any](t *testing.T) {
 		require.NoError(rt, err)
 		var want any
 		require.NoError(rt, json.Unmarshal(raw, &want))
-		got, err := jsonOf(encode(&v))
+		got, err := jsonOf(encodeTerm(&v))
 		require.NoError(rt, err)
 		require.Equal(rt, solid(want), solid(got))
 	})
@@ -74,7 +74,7 @@ func solid(v any) any {
 
 func TestANumberThatJSONLacksIsUnknown(t *testing.T) {
 	nan, inf := math.NaN(), math.Inf(1)
-	term := encode(&facts.Member{Lag: &nan, Connections: &inf, Unknown: map[string]string{}})
+	term := encodeTerm(&facts.Member{Lag: &nan, Connections: &inf, Unknown: map[string]string{}})
 	require.Equal(t, `{"unknown": {}}`, term.String())
-	require.Equal(t, "[1]", encode(&decision.History{Approved: []float64{nan, 1}}).Value.(ast.Object).Get(ast.StringTerm("approved")).String())
+	require.Equal(t, "[1]", encodeTerm(&decision.History{Approved: []float64{nan, 1}}).Value.(ast.Object).Get(ast.StringTerm("approved")).String())
 }

@@ -146,19 +146,19 @@ approve if {
 func TestTheViewFollowsTheSnapshotAndReusesWhatDidNotChange(t *testing.T) {
 	store, first := seen(3, 0)
 	before := newView(first, nil)
-	one, two := before.read([]string{"pods", "etcd-1"}), before.read([]string{"pods", "etcd-2"})
+	one, two := before.readFact([]string{"pods", "etcd-1"}), before.readFact([]string{"pods", "etcd-2"})
 	changed := *first.Pods().Get("etcd-1")
 	changed.Available = false
 	second := store.Apply(facts.Changes{At: 1764547200, Pods: map[string]*facts.Pod{"etcd-1": &changed}})
 	after := newView(second, before)
-	require.Equal(t, "false", after.read([]string{"pods", "etcd-1", "available"}).String())
+	require.Equal(t, "false", after.readFact([]string{"pods", "etcd-1", "available"}).String())
 	require.Equal(t, "true", one.Value.(ast.Object).Get(ast.StringTerm("available")).String(), "the old view stays as it was")
-	require.Same(t, two, after.read([]string{"pods", "etcd-2"}))
+	require.Same(t, two, after.readFact([]string{"pods", "etcd-2"}))
 	require.Same(t, before.nodes, after.nodes)
-	require.Equal(t, 3, after.read([]string{"pods"}).Value.(ast.Object).Len())
-	require.Nil(t, after.read([]string{"pods", "etcd-9"}))
-	require.Nil(t, after.read([]string{"nothing"}))
-	require.Nil(t, after.read([]string{"shards"}), "unknown is absent")
+	require.Equal(t, 3, after.readFact([]string{"pods"}).Value.(ast.Object).Len())
+	require.Nil(t, after.readFact([]string{"pods", "etcd-9"}))
+	require.Nil(t, after.readFact([]string{"nothing"}))
+	require.Nil(t, after.readFact([]string{"shards"}), "unknown is absent")
 }
 
 func TestWhatASourceSaysIsReadByPathWithoutTheRest(t *testing.T) {
@@ -168,13 +168,13 @@ func TestWhatASourceSaysIsReadByPathWithoutTheRest(t *testing.T) {
 	for path, want := range map[string]string{
 		"raw/http/pods/0/load": "0.5", "raw/http/pods/1": `"x"`, "raw/http/pods": `[{"load": 0.5}, "x"]`,
 	} {
-		require.Equal(t, want, v.read(strings.Split(path, "/")).String(), path)
+		require.Equal(t, want, v.readFact(strings.Split(path, "/")).String(), path)
 	}
 	for _, path := range []string{"raw/http/pod", "raw/http/pods/2", "raw/http/pods/1/y", "raw/http/none", "raw/http/none/y", "raw/ldap/up"} {
-		require.Nil(t, v.read(strings.Split(path, "/")), path)
+		require.Nil(t, v.readFact(strings.Split(path, "/")), path)
 	}
 	require.Nil(t, v.raw, "nobody has asked for all of it")
-	require.Equal(t, `{"http": {"pods": [{"load": 0.5}, "x"]}}`, v.read([]string{"raw"}).String())
+	require.Equal(t, `{"http": {"pods": [{"load": 0.5}, "x"]}}`, v.readFact([]string{"raw"}).String())
 }
 
 func TestTheViewEqualsTheSnapshotsOwnJSON(t *testing.T) {
@@ -191,7 +191,7 @@ func TestTheViewEqualsTheSnapshotsOwnJSON(t *testing.T) {
 	})
 	raw, err := json.Marshal(s)
 	require.NoError(t, err)
-	got, err := ast.JSON(newView(s, nil).object())
+	got, err := ast.JSON(newView(s, nil).wholeFacts())
 	require.NoError(t, err)
 	text, err := json.Marshal(got)
 	require.NoError(t, err)

@@ -15,16 +15,16 @@ import (
 
 const longestMessage = 500
 
-// fault names what went wrong in an evaluation, with the place in the policy where OPA tells it.
-func (p *Policy) fault(err error) *decision.SystemError {
+// faultOf converts an evaluation's error into a fault, with the place in the policy if OPA has one.
+func (p *Policy) faultOf(err error) *decision.SystemError {
 	var e *topdown.Error
 	if !errors.As(err, &e) {
 		return p.systemError(decision.CodePolicyError, "", "evaluating the policy: %v", err)
 	}
-	at := place(e.Location)
+	at := formatLocation(e.Location)
 	switch e.Code {
 	case topdown.CancelErr:
-		return p.systemError(decision.CodePolicyTimeout, "", "no answer within %s", p.budget)
+		return p.systemError(decision.CodePolicyTimeout, "", "no answer within %s", p.cpuLimit)
 	case topdown.ConflictErr:
 		return p.systemError(decision.CodePolicyConflict, at, "%s", e.Message)
 	case topdown.BuiltinErr:
@@ -34,8 +34,9 @@ func (p *Policy) fault(err error) *decision.SystemError {
 	}
 }
 
+// systemError returns a fault with the policy's revision. at is the place in the policy, or empty.
 func (p *Policy) systemError(code, at, format string, args ...any) *decision.SystemError {
-	// One line: it ends in conditions, events and tables.
+	// The text must be one line: it is shown in conditions, events and tables.
 	text := strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")
 	if len(text) > longestMessage {
 		text = strings.ToValidUTF8(text[:longestMessage], "") + "..."
@@ -46,22 +47,23 @@ func (p *Policy) systemError(code, at, format string, args ...any) *decision.Sys
 	return &decision.SystemError{Code: code, Message: text, Details: map[string]any{"bundle_revision": p.revision}}
 }
 
-func place(loc *ast.Location) string {
+// formatLocation returns "file:line", or "" without a file.
+func formatLocation(loc *ast.Location) string {
 	if loc == nil || loc.File == "" {
 		return ""
 	}
 	return fmt.Sprintf("%s:%d", loc.File, loc.Row)
 }
 
-// undefined explains an evaluation without a result: which document has no value, and whether it exists at all.
-func (p *Policy) undefined(ctx context.Context, opts []rego.EvalOption) *decision.SystemError {
+// explainUndefined returns the fault for an evaluation without a result: which document has no value, and whether it exists at all.
+func (p *Policy) explainUndefined(ctx context.Context, opts []rego.EvalOption) *decision.SystemError {
 	for _, path := range p.needed {
 		if len(p.compiler.GetRules(path)) == 0 {
 			return p.systemError(decision.CodePolicyUndefined, "", "%s is missing in bundle %s", path, p.revision)
 		}
 		prepared, err := rego.New(rego.Query(path.String()), rego.Compiler(p.compiler), rego.Store(p.store)).PrepareForEval(ctx)
 		if err != nil {
-			return p.fault(err)
+			return p.faultOf(err)
 		}
 		if rs, err := prepared.Eval(ctx, opts...); err == nil && len(rs) == 0 {
 			return p.systemError(decision.CodePolicyUndefined, "", "%s is present but undefined for this request in bundle %s", path, p.revision)

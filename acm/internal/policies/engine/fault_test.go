@@ -35,9 +35,9 @@ func askUngated(t *testing.T, rules string) decision.Outcome {
 func ungated(t *testing.T, rules string, budget time.Duration) *Policy {
 	t.Helper()
 	b := compiled(t, rules, "")
-	p := &Policy{name: "etcd", revision: b.Revision, budget: budget, processor: processorTime, memory: memory.MaxBytes, compiler: b.Compiler, options: &options{},
+	p := &Policy{name: "etcd", revision: b.Revision, cpuLimit: budget, cpuTime: threadCPUTime, maxHeapGrowth: memory.MaxBytes, compiler: b.Compiler, options: &options{},
 		store: &store{data: ast.ObjectTerm()}, applications: map[application]*perApplication{}}
-	require.NoError(t, p.prepare(t.Context()))
+	require.NoError(t, p.prepareQueries(t.Context()))
 	return p
 }
 
@@ -96,11 +96,11 @@ func TestAnEvaluationEndsAtItsBudgetAndWithItsCaller(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	p := ungated(t, endless, 50*time.Millisecond)
-	before := processorTime()
+	before := threadCPUTime()
 	o := p.Evaluate(t.Context(), question("etcd-1"), facts.NewStore(nil).Snapshot())
 	require.Equal(t, decision.CodePolicyTimeout, o.Err.Code)
 	require.Contains(t, o.Err.Message, "no answer within 50ms")
-	require.Less(t, processorTime()-before, 5*time.Second, "it is stopped, and not only reported")
+	require.Less(t, threadCPUTime()-before, 5*time.Second, "it is stopped, and not only reported")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -113,7 +113,7 @@ func TestTheBudgetIsProcessorTime(t *testing.T) {
 	const budget = 500 * time.Millisecond // the clock's own limit is then ten seconds away
 	p := ungated(t, endless, budget)
 	asked := 0
-	p.processor = func() time.Duration {
+	p.cpuTime = func() time.Duration {
 		if asked++; asked < 3 { // the budget has passed by the clock, and the evaluation has only waited
 			return 0
 		}
@@ -125,7 +125,7 @@ func TestTheBudgetIsProcessorTime(t *testing.T) {
 	require.Contains(t, o.Err.Message, "no answer within 500ms")
 
 	p = ungated(t, endless, 5*time.Millisecond)
-	p.processor = func() time.Duration { return 0 }
+	p.cpuTime = func() time.Duration { return 0 }
 	o = p.Evaluate(t.Context(), question("etcd-1"), facts.NewStore(nil).Snapshot())
 	require.Equal(t, decision.CodePolicyTimeout, o.Err.Code)
 	require.Contains(t, o.Err.Message, "less than 5ms of CPU time until it was stopped; the machine is busy", "nothing hangs")
@@ -135,23 +135,23 @@ func TestAThreadThatWaitsUsesNoProcessorTime(t *testing.T) {
 	work := func(most time.Duration) {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		for before := processorTime(); processorTime()-before < most; {
+		for before := threadCPUTime(); threadCPUTime()-before < most; {
 			runtime.KeepAlive(before)
 		}
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	before := processorTime()
+	before := threadCPUTime()
 	done := make(chan struct{})
 	go func() { defer close(done); work(100 * time.Millisecond) }()
 	<-done
-	require.Less(t, processorTime()-before, 50*time.Millisecond)
+	require.Less(t, threadCPUTime()-before, 50*time.Millisecond)
 }
 
 func TestAnEvaluationThatFillsTheMemoryIsADefer(t *testing.T) {
 	p := ungated(t, outputs+`approve if count([x | some i in numbers.range(1, 100000); some j in numbers.range(1, 100000); x := [i, j]]) == 0
 `, time.Minute)
-	p.memory = 32 << 20
+	p.maxHeapGrowth = 32 << 20
 	o := p.Evaluate(t.Context(), question("etcd-1"), facts.NewStore(nil).Snapshot())
 	require.Equal(t, decision.CodePolicyError, o.Err.Code)
 	require.Contains(t, o.Err.Message, "the evaluation was stopped: too much memory: the heap grew by ")

@@ -8,10 +8,10 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
-// Gate is the load gate that makes policies of this engine.
-func Gate(library *bundle.Library, budget time.Duration) bundle.Gate {
+// Gate returns a load gate that builds policies of this engine. cpuLimit bounds one evaluation.
+func Gate(library *bundle.Library, cpuLimit time.Duration) bundle.Gate {
 	return bundle.Gate{Library: library, Build: func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
-		p, err := New(ctx, b, budget)
+		p, err := New(ctx, b, cpuLimit)
 		if err != nil {
 			return nil, err
 		}

@@ -8,9 +8,8 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// historyCache holds one application's approvals as terms. The list is long, newest first, and changes little between
-// questions, so only new approvals are encoded. The array fills from its end. Each question gets a slice of the array
-// that never changes.
+// historyCache holds one application's approvals as terms. The list is long, newest first, and changes little between inputs, so only new
+// approvals are encoded. The array fills from its end. Each input gets a slice of the array that never changes.
 type historyCache struct {
 	approved []float64
 	room     *ast.Array
@@ -18,15 +17,17 @@ type historyCache struct {
 	first int
 }
 
-func (p *historyCache) term(h *decision.History) *ast.Term {
-	history := ast.NewObject([2]*ast.Term{approvedKey, ast.NewTerm(p.times(h.Approved))})
-	if since := number(h.Since); since != nil {
+// historyTerm returns the value of input.history.
+func (p *historyCache) historyTerm(h *decision.History) *ast.Term {
+	history := ast.NewObject([2]*ast.Term{approvedKey, ast.NewTerm(p.approvalTimes(h.Approved))})
+	if since := numberTerm(h.Since); since != nil {
 		history.Insert(sinceKey, since)
 	}
 	return ast.NewTerm(history)
 }
 
-func (p *historyCache) times(approved []float64) *ast.Array {
+// approvalTimes returns the times as an array. It encodes only those that precede the list of the last call.
+func (p *historyCache) approvalTimes(approved []float64) *ast.Array {
 	added := 0
 	for !beginsWith(p.approved, approved[added:]) {
 		added++
@@ -37,7 +38,7 @@ func (p *historyCache) times(approved []float64) *ast.Array {
 	}
 	for _, at := range slices.Backward(approved[:added]) {
 		p.first--
-		p.room.Set(p.first, number(at))
+		p.room.Set(p.first, numberTerm(at))
 	}
 	p.approved = approved
 	return p.room.Slice(p.first, p.first+len(approved))
@@ -48,5 +49,6 @@ func beginsWith(list, start []float64) bool {
 }
 
 func (p *historyCache) makeRoom(size int) {
-	p.room, p.first = ast.NewArray(slices.Repeat([]*ast.Term{ast.NullTerm()}, size)...), size
+	p.room = ast.NewArray(slices.Repeat([]*ast.Term{ast.NullTerm()}, size)...)
+	p.first = size
 }

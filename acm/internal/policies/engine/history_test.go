@@ -23,10 +23,10 @@ func TestTheHistoryStaysWhatItWasForEachQuestion(t *testing.T) {
 			list = append(slices.Repeat([]float64{now}, rapid.IntRange(0, 3).Draw(t, "approved")), list...)
 			list = slices.Clone(list[:len(list)-rapid.IntRange(0, len(list)).Draw(t, "dropped")/2])
 			h := &decision.History{Since: now - 9, Approved: list}
-			questions[h] = p.term(h)
+			questions[h] = p.historyTerm(h)
 		}
 		for h, term := range questions {
-			require.Equal(t, encode(h).String(), term.String())
+			require.Equal(t, encodeTerm(h).String(), term.String())
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
-// options holds a bundle's checks and its overrides; merged results are kept by which overrides match.
+// options holds a bundle's checks and its overrides. Merged results are cached by which overrides match.
 type options struct {
 	// file is where the checks are written, for messages.
 	file      string
@@ -39,19 +39,19 @@ var matchKeys = map[string]func(decision.OptionsKey) string{
 	"cause":       func(k decision.OptionsKey) string { return k.Cause },
 }
 
-// readOptions takes apart data.apps.<policy>.config. No config means no checks, which never approves.
+// readOptions parses data.apps.<policy>.config. Without a config there are no checks, and the library never approves.
 func readOptions(b *bundle.Bundle, config any) (*options, error) {
-	r := reader{file: path.Join(b.Folder, "data.json")}
+	r := configReader{file: path.Join(b.Folder, "data.json")}
 	o := &options{file: r.file}
-	top := r.object("config", config)
-	for _, k := range sorted(top) {
+	top := r.readObject("config", config)
+	for _, k := range sortedKeys(top) {
 		switch k {
 		case "checks":
-			o.checks = r.object("checks", top[k])
+			o.checks = r.readObject("checks", top[k])
 		case "overrides":
-			o.overrides = r.overrides(top[k])
+			o.overrides = r.readOverrides(top[k])
 		default:
-			r.fault("config.%s: unknown key; known: checks, overrides", k)
+			r.addProblem("config.%s: unknown key; known: checks, overrides", k)
 		}
 	}
 	if len(r.problems) > 0 {
@@ -60,59 +60,60 @@ func readOptions(b *bundle.Bundle, config any) (*options, error) {
 	return o, nil
 }
 
-type reader struct {
+// configReader parses a config, and collects its problems.
+type configReader struct {
 	file     string
 	problems bundle.Problems
 }
 
-func (r *reader) fault(format string, args ...any) {
+func (r *configReader) addProblem(format string, args ...any) {
 	r.problems = append(r.problems, bundle.Problem{File: r.file, Message: fmt.Sprintf(format, args...)})
 }
 
-func (r *reader) object(at string, v any) map[string]any {
+func (r *configReader) readObject(at string, v any) map[string]any {
 	if v == nil {
 		return nil
 	}
 	obj, ok := v.(map[string]any)
 	if !ok {
-		r.fault("%s: want an object", at)
+		r.addProblem("%s: want an object", at)
 	}
 	return obj
 }
 
-func (r *reader) overrides(v any) []override {
+func (r *configReader) readOverrides(v any) []override {
 	list, ok := v.([]any)
 	if !ok {
-		r.fault("overrides: want a list of {match, checks}")
+		r.addProblem("overrides: want a list of {match, checks}")
 		return nil
 	}
 	var all []override
 	for i, entry := range list {
 		at := fmt.Sprintf("overrides[%d]", i)
-		obj := r.object(at, entry)
-		for _, k := range sorted(obj) {
+		obj := r.readObject(at, entry)
+		for _, k := range sortedKeys(obj) {
 			if k != "match" && k != "checks" {
-				r.fault("%s.%s: unknown key; known: match, checks", at, k)
+				r.addProblem("%s.%s: unknown key; known: match, checks", at, k)
 			}
 		}
-		all = append(all, override{match: r.match(at, obj["match"]), checks: r.object(at+".checks", obj["checks"])})
+		all = append(all, override{match: r.readMatch(at, obj["match"]), checks: r.readObject(at+".checks", obj["checks"])})
 	}
 	return all
 }
 
-func (r *reader) match(at string, v any) map[string]string {
+func (r *configReader) readMatch(at string, v any) map[string]string {
 	match := map[string]string{}
-	obj := r.object(at+".match", v)
+	obj := r.readObject(at+".match", v)
 	if len(obj) == 0 {
-		r.fault("%s.match: missing; known keys: %s", at, strings.Join(sorted(matchKeys), ", "))
+		r.addProblem("%s.match: missing; known keys: %s", at, strings.Join(sortedKeys(matchKeys), ", "))
 	}
-	for _, k := range sorted(obj) {
+	for _, k := range sortedKeys(obj) {
 		text, ok := obj[k].(string)
 		switch {
 		case matchKeys[k] == nil:
-			r.fault("%s.match.%s: unknown key; known: %s", at, k, strings.Join(sorted(matchKeys), ", "))
+			r.addProblem("%s.match.%s: unknown key; known: %s", at, k, strings.Join(sortedKeys(matchKeys), ", "))
 		case !ok:
-			r.fault("%s.match.%s: want a string", at, k)
+			r.addProblem("%s.match.%s: want a string", at, k)
 		default:
 			match[k] = text
 		}
@@ -120,24 +121,24 @@ func (r *reader) match(at string, v any) map[string]string {
 	return match
 }
 
-// of gives the options of a question; equal keys give the same pointer.
-func (o *options) of(key decision.OptionsKey) *decision.Options {
+// forKey returns the checks merged with the overrides that match the key. Equal keys give the same pointer.
+func (o *options) forKey(key decision.OptionsKey) *decision.Options {
 	which := make([]byte, len(o.overrides))
 	for i, ov := range o.overrides {
 		which[i] = '0'
-		if ov.matches(key) {
+		if ov.matchesKey(key) {
 			which[i] = '1'
 		}
 	}
 	if known, ok := o.merged.Load(string(which)); ok {
 		return known.(*decision.Options)
 	}
-	made := o.merge(string(which))
+	made := o.mergeOverrides(string(which))
 	kept, _ := o.merged.LoadOrStore(string(which), made)
 	return kept.(*decision.Options)
 }
 
-func (ov override) matches(key decision.OptionsKey) bool {
+func (ov override) matchesKey(key decision.OptionsKey) bool {
 	for k, want := range ov.match {
 		if matchKeys[k](key) != want {
 			return false
@@ -146,7 +147,9 @@ func (ov override) matches(key decision.OptionsKey) bool {
 	return true
 }
 
-func (o *options) merge(which string) *decision.Options {
+// mergeOverrides returns the checks merged with each override whose character in which is '1'. A check that is true gets empty options,
+// and one that is false is removed.
+func (o *options) mergeOverrides(which string) *decision.Options {
 	checks := bundle.Merge(nil, o.checks)
 	for i, ov := range o.overrides {
 		if which[i] == '1' {
@@ -164,15 +167,15 @@ func (o *options) merge(which string) *decision.Options {
 	return &decision.Options{Checks: checks, Compiled: ast.NewTerm(ast.MustInterfaceToValue(checks))}
 }
 
-// each gives every combination a validator must see: the checks alone, and with each override alone.
-func (o *options) each(visit func(label string, checks map[string]any)) {
+// eachVariant visits every combination that must be validated: the checks alone, and with each override alone.
+func (o *options) eachVariant(visit func(label string, checks map[string]any)) {
 	none := strings.Repeat("0", len(o.overrides))
-	visit("", o.merge(none).Checks)
+	visit("", o.mergeOverrides(none).Checks)
 	for i := range o.overrides {
 		one := []byte(none)
 		one[i] = '1'
-		visit("overrides["+strconv.Itoa(i)+"]: ", o.merge(string(one)).Checks)
+		visit("overrides["+strconv.Itoa(i)+"]: ", o.mergeOverrides(string(one)).Checks)
 	}
 }
 
-func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

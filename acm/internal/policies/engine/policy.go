@@ -20,10 +20,10 @@ import (
 	"assent.dev/assent/acm/internal/process/memory"
 )
 
-// DefaultBudget is how much of the processor's time one evaluation may use.
+// DefaultBudget is how much CPU time one evaluation may use.
 const DefaultBudget = 100 * time.Millisecond
 
-const probeBudget = 5 * time.Second
+const probeCPULimit = 5 * time.Second
 
 // maxAnswerBytes bounds a policy's whole answer, in bytes.
 const maxAnswerBytes = 1 << 20
@@ -31,19 +31,19 @@ const maxAnswerBytes = 1 << 20
 // maxApplications bounds how many applications' facts one policy keeps as terms.
 const maxApplications = 1024
 
-// Policy is one bundle, ready to be asked. Safe for concurrent use.
+// Policy is one bundle, ready to be evaluated. Safe for concurrent use.
 type Policy struct {
 	name     string
 	revision string
 	manifest contract.Manifest
-	budget   time.Duration
-	// processor is the processor time of the calling thread.
-	processor func() time.Duration
-	// memory bounds what one evaluation may add to the heap, in bytes.
-	memory   uint64
-	compiler *ast.Compiler
-	store    *store
-	options  *options
+	cpuLimit time.Duration
+	// cpuTime returns the CPU time of the calling thread.
+	cpuTime func() time.Duration
+	// maxHeapGrowth bounds what one evaluation may add to the heap, in bytes.
+	maxHeapGrowth uint64
+	compiler      *ast.Compiler
+	store         *store
+	options       *options
 	// needed are the documents without which the main query has no result.
 	needed     []ast.Ref
 	outputs    rego.PreparedEvalQuery
@@ -65,39 +65,40 @@ type perApplication struct {
 	view   *view
 }
 
-// New prepares a bundle, validates its thresholds with the library's option_errors, and tries one decision. budget
-// bounds one evaluation; 0 means DefaultBudget. The error is a bundle.Problems.
-func New(ctx context.Context, b *bundle.Bundle, budget time.Duration) (*Policy, error) {
-	if budget <= 0 {
-		budget = DefaultBudget
+// New prepares a bundle, validates its thresholds with the library's option_errors, and tries one decision. cpuLimit bounds one
+// evaluation; 0 means the default. The error is a bundle.Problems.
+func New(ctx context.Context, b *bundle.Bundle, cpuLimit time.Duration) (*Policy, error) {
+	if cpuLimit <= 0 {
+		cpuLimit = DefaultBudget
 	}
 	data, err := ast.InterfaceToValue(b.Data)
 	if err != nil {
-		return nil, refuse(b, "reading data: %v", err)
+		return nil, bundleProblem(b, "reading data: %v", err)
 	}
 	p := &Policy{
-		name: b.Manifest.Policy, revision: b.Revision, manifest: manifestOf(b.Manifest), budget: budget, processor: processorTime, memory: memory.MaxBytes,
+		name: b.Manifest.Policy, revision: b.Revision, manifest: manifestOf(b.Manifest), cpuLimit: cpuLimit, cpuTime: threadCPUTime, maxHeapGrowth: memory.MaxBytes,
 		compiler: b.Compiler, store: &store{data: ast.NewTerm(data)}, applications: map[application]*perApplication{},
 	}
-	if p.options, err = readOptions(b, b.Config()); err != nil {
+	p.options, err = readOptions(b, b.Config())
+	if err != nil {
 		return nil, err
 	}
 	if err := p.checkOptions(ctx, b, b.Config()); err != nil {
 		return nil, err
 	}
-	if err := p.prepare(ctx); err != nil {
-		return nil, refuse(b, "preparing the query: %v", err)
+	if err := p.prepareQueries(ctx); err != nil {
+		return nil, bundleProblem(b, "preparing the query: %v", err)
 	}
-	// The first evaluation also fills the compiler's caches; it is not held to the budget of a decision.
-	p.budget = max(budget, probeBudget)
-	if fault := p.probe(ctx); fault != nil {
-		return nil, refuse(b, "the probe decision failed: %s", fault.Error())
+	// The first evaluation also fills the compiler's caches, so it gets more CPU time than a decision.
+	p.cpuLimit = max(cpuLimit, probeCPULimit)
+	if fault := p.probeDecision(ctx); fault != nil {
+		return nil, bundleProblem(b, "the probe decision failed: %s", fault.Error())
 	}
-	p.budget = budget
+	p.cpuLimit = cpuLimit
 	return p, nil
 }
 
-func refuse(b *bundle.Bundle, format string, args ...any) error {
+func bundleProblem(b *bundle.Bundle, format string, args ...any) error {
 	return bundle.Problems{{File: b.Folder, Message: fmt.Sprintf(format, args...)}}
 }
 
@@ -109,40 +110,42 @@ func manifestOf(m bundle.Manifest) contract.Manifest {
 	return contract.Manifest{Collectors: specs, Groups: m.Groups}
 }
 
-// own is the document of one of the bundle's outputs.
-func (p *Policy) own(output string) ast.Ref { return bundle.DataRef("apps", p.name, output) }
+// outputRef returns the reference to one of the bundle's outputs, such as data.apps.redis.deny.
+func (p *Policy) outputRef(output string) ast.Ref { return bundle.DataRef("apps", p.name, output) }
 
-// prepare compiles the two queries. warn and parameters are optional: they are asked for only where they exist.
-func (p *Policy) prepare(ctx context.Context) error {
-	p.needed = []ast.Ref{p.own("deny"), p.own("defer")}
+// prepareQueries compiles the policy's queries. warn and parameters are optional, and are only queried where they exist.
+func (p *Policy) prepareQueries(ctx context.Context) error {
+	p.needed = []ast.Ref{p.outputRef("deny"), p.outputRef("defer")}
 	var warns []string
-	for _, ref := range []ast.Ref{bundle.DataRef("acm", "warn"), p.own("warn")} {
+	for _, ref := range []ast.Ref{bundle.DataRef("acm", "warn"), p.outputRef("warn")} {
 		if len(p.compiler.GetRules(ref)) > 0 {
-			p.needed, warns = append(p.needed, ref), append(warns, ref.String())
+			p.needed = append(p.needed, ref)
+			warns = append(warns, ref.String())
 		}
 	}
 	if len(warns) == 0 {
 		warns = []string{"set()"}
 	}
 	// The order decides which failure is reported when there are several.
-	query := fmt.Sprintf(`[[a | a := %s], %s, %s, %s]`, p.own("approve"), p.own("defer"), p.own("deny"), strings.Join(warns, " | "))
+	query := fmt.Sprintf(`[[a | a := %s], %s, %s, %s]`, p.outputRef("approve"), p.outputRef("defer"), p.outputRef("deny"), strings.Join(warns, " | "))
 	var err error
-	if p.outputs, err = p.query(ctx, query); err != nil {
+	p.outputs, err = p.prepareQuery(ctx, query)
+	if err != nil {
 		return err
 	}
 	p.approveAlone = sync.OnceValues(func() (rego.PreparedEvalQuery, error) {
-		return p.query(context.Background(), fmt.Sprintf(`[a | a := %s; a != false]`, p.own("approve")))
+		return p.prepareQuery(context.Background(), fmt.Sprintf(`[a | a := %s; a != false]`, p.outputRef("approve")))
 	})
-	if len(p.compiler.GetRules(p.own("parameters"))) == 0 {
+	if len(p.compiler.GetRules(p.outputRef("parameters"))) == 0 {
 		return nil
 	}
-	prepared, err := p.query(ctx, p.own("parameters").String())
+	prepared, err := p.prepareQuery(ctx, p.outputRef("parameters").String())
 	p.parameters = &prepared
 	return err
 }
 
-// query prepares a query in which a failing built-in is an error; more options come last and win.
-func (p *Policy) query(ctx context.Context, text string, more ...func(*rego.Rego)) (rego.PreparedEvalQuery, error) {
+// prepareQuery prepares a query in which a failing built-in is an error. The options in more come last and win.
+func (p *Policy) prepareQuery(ctx context.Context, text string, more ...func(*rego.Rego)) (rego.PreparedEvalQuery, error) {
 	return rego.New(append([]func(*rego.Rego){
 		rego.Query(text),
 		rego.Compiler(p.compiler),
@@ -152,37 +155,40 @@ func (p *Policy) query(ctx context.Context, text string, more ...func(*rego.Rego
 	}, more...)...).PrepareForEval(ctx)
 }
 
-// asTerm hands results over as they are; only the parts that matter are converted.
+// asTerm makes OPA return results as terms, so that only the parts that are used are converted.
 func asTerm(t *ast.Term, _ *rego.EvalContext) (any, error) { return t, nil }
 
-// Revision names the bundle's content together with the library's.
+// Revision returns the name of the bundle's content together with the library's.
 func (p *Policy) Revision() string { return p.revision }
 
-// Manifest is what the bundle needs.
+// Manifest returns the collectors and groups that the bundle needs.
 func (p *Policy) Manifest() contract.Manifest { return p.manifest }
 
-// Options are the thresholds for a question; equal keys give the same pointer.
-func (p *Policy) Options(key decision.OptionsKey) *decision.Options { return p.options.of(key) }
+// Options returns the thresholds for a key. Equal keys give the same pointer.
+func (p *Policy) Options(key decision.OptionsKey) *decision.Options { return p.options.forKey(key) }
 
-// Evaluate asks the policy. Every failure, and the end of ctx, is Outcome.Err.
+// Evaluate evaluates the policy for one input. Every failure, and the end of ctx, is returned as Outcome.Err.
 func (p *Policy) Evaluate(ctx context.Context, q *decision.Question, s *facts.Snapshot) decision.Outcome {
-	shared, scope := p.of(q), p.scopeOf(q.Options)
-	return p.outcome(p.runSharing(ctx, &p.outputs, scope, shared.inputs.inputOf(q, scope), shared.at(s)))
+	shared := p.cachesFor(q)
+	scope := p.scopeOf(q.Options)
+	return p.decodeOutcome(p.runQueryCached(ctx, &p.outputs, scope, shared.inputs.inputOf(q, scope), shared.viewOf(s)))
 }
 
-// MayApprove evaluates the rule approve alone, without which no step is approved. That is much faster where the check guard objects.
-// A failure counts as true, so that Evaluate tells what it is.
+// MayApprove evaluates only the rule approve, without which no step is approved. That is much faster where the check guard objects. It
+// returns true on a failure, so that Evaluate reports it.
 func (p *Policy) MayApprove(ctx context.Context, q *decision.Question, s *facts.Snapshot) bool {
 	query, err := p.approveAlone()
 	if err != nil {
 		return true
 	}
-	shared, scope := p.of(q), p.scopeOf(q.Options)
-	approvals, fault := p.runSharing(ctx, &query, scope, shared.inputs.inputOf(q, scope), shared.at(s))
+	shared := p.cachesFor(q)
+	scope := p.scopeOf(q.Options)
+	approvals, fault := p.runQueryCached(ctx, &query, scope, shared.inputs.inputOf(q, scope), shared.viewOf(s))
 	return fault != nil || !approvals.Equal(ast.ArrayTerm())
 }
 
-func (p *Policy) outcome(value *ast.Term, fault *decision.SystemError) decision.Outcome {
+// decodeOutcome converts the result of the main query, or its fault, into an Outcome.
+func (p *Policy) decodeOutcome(value *ast.Term, fault *decision.SystemError) decision.Outcome {
 	if fault != nil {
 		return decision.Outcome{Err: fault}
 	}
@@ -193,13 +199,14 @@ func (p *Policy) outcome(value *ast.Term, fault *decision.SystemError) decision.
 	return o
 }
 
-// Parameters asks for the parameters of an approval; nil without any. The question is as it was for Evaluate.
+// Parameters evaluates the parameters of an approval, or returns nil if the policy has none. q must be unchanged since Evaluate.
 func (p *Policy) Parameters(ctx context.Context, q *decision.Question, s *facts.Snapshot) (any, *decision.SystemError) {
 	if p.parameters == nil {
 		return nil, nil
 	}
-	shared, scope := p.of(q), p.scopeOf(q.Options)
-	return p.decodeParameters(p.runSharing(ctx, p.parameters, scope, shared.inputs.again(q, scope), shared.at(s)))
+	shared := p.cachesFor(q)
+	scope := p.scopeOf(q.Options)
+	return p.decodeParameters(p.runQueryCached(ctx, p.parameters, scope, shared.inputs.lastInputOr(q, scope), shared.viewOf(s)))
 }
 
 func (p *Policy) decodeParameters(value *ast.Term, fault *decision.SystemError) (any, *decision.SystemError) {
@@ -213,60 +220,64 @@ func (p *Policy) decodeParameters(value *ast.Term, fault *decision.SystemError) 
 	return decoded, nil
 }
 
-// runSharing is run without the library's rules whose inputs are as they were for the question before.
-func (p *Policy) runSharing(ctx context.Context, query *rego.PreparedEvalQuery, s *scope, input ast.Object, seen source) (*ast.Term, *decision.SystemError) {
+// runQueryCached is runQuery, but reuses the values of the library's rules whose inputs are the same as in an earlier evaluation.
+func (p *Policy) runQueryCached(ctx context.Context, query *rego.PreparedEvalQuery, s *scope, input ast.Object, seen source) (*ast.Term, *decision.SystemError) {
 	cache := s.documents.cacheFor(input)
-	answer, fault := p.run(ctx, query, input, seen, rego.EvalVirtualCache(cache))
+	answer, fault := p.runQuery(ctx, query, input, seen, rego.EvalVirtualCache(cache))
 	if fault == nil {
-		cache.share()
+		cache.shareValues()
 	}
 	return answer, fault
 }
 
-// run evaluates a query within the budget; more options come last.
-func (p *Policy) run(ctx context.Context, query *rego.PreparedEvalQuery, input ast.Value, seen source, more ...rego.EvalOption) (answer *ast.Term, fault *decision.SystemError) {
+// runQuery evaluates a query within the limits on CPU and memory. A panic becomes a fault. The options in more come last.
+func (p *Policy) runQuery(ctx context.Context, query *rego.PreparedEvalQuery, input ast.Value, seen source, more ...rego.EvalOption) (answer *ast.Term, fault *decision.SystemError) {
 	defer func() {
 		if broken := recover(); broken != nil {
-			answer, fault = nil, p.systemError(decision.CodePolicyError, "", "the evaluator failed: %v", broken)
+			answer = nil
+			fault = p.systemError(decision.CodePolicyError, "", "the evaluator failed: %v", broken)
 		}
 	}()
-	cancel := spend(ctx, p.budget, p.processor, p.memory)
-	defer cancel.end()
+	limits := startLimiter(ctx, p.cpuLimit, p.cpuTime, p.maxHeapGrowth)
+	defer limits.close()
 	opts := append([]rego.EvalOption{
 		rego.EvalParsedInput(input),
 		rego.EvalTransaction(transaction{facts: seen, reads: contract.ReadsOf(ctx)}),
-		rego.EvalExternalCancel(cancel),
+		rego.EvalExternalCancel(limits),
 		rego.EvalMetrics(metrics.NoOp()),
 	}, more...)
 	rs, err := query.Eval(ctx, opts...)
-	switch exceeded := cancel.exceeded.Load(); {
+	exceeded := limits.exceeded.Load()
+	switch {
 	case exceeded != nil:
 		return nil, p.systemError(decision.CodePolicyError, "", "the evaluation was stopped: %v", *exceeded)
-	case err != nil && topdown.IsCancel(err) && !cancel.spent:
-		return nil, p.systemError(decision.CodePolicyTimeout, "", "no answer in time: the evaluation used less than %s of CPU time until it was stopped; the machine is busy", p.budget)
+	case err != nil && topdown.IsCancel(err) && !limits.spent:
+		return nil, p.systemError(decision.CodePolicyTimeout, "", "no answer in time: the evaluation used less than %s of CPU time until it was stopped; the machine is busy", p.cpuLimit)
 	case err != nil:
-		return nil, p.fault(err)
+		return nil, p.faultOf(err)
 	case len(rs) == 0 && query == &p.outputs:
-		return nil, p.undefined(ctx, opts)
+		return nil, p.explainUndefined(ctx, opts)
 	case len(rs) == 0:
 		return ast.NullTerm(), nil
 	}
 	return p.termOf(rs[0].Expressions[0].Value)
 }
 
-// termOf takes a result that is not too large to be decoded.
+// termOf returns a query's result as a term, or a fault if it is too large to decode.
 func (p *Policy) termOf(result any) (*ast.Term, *decision.SystemError) {
 	term, ok := result.(*ast.Term)
 	if !ok {
 		return nil, p.systemError(decision.CodePolicyError, "", "the result is a %T", result)
 	}
-	if left := maxAnswerBytes; !bundle.Fits(term.Value, &left) {
+	left := maxAnswerBytes
+	if !bundle.Fits(term.Value, &left) {
 		return nil, p.systemError(decision.CodePolicyMalformed, "", "the answer is larger than %d KiB; a reason's message and details are for people", maxAnswerBytes>>10)
 	}
 	return term, nil
 }
 
-func (p *Policy) of(q *decision.Question) *perApplication {
+// cachesFor returns the caches of the input's application. At maxApplications, it drops the caches of all others.
+func (p *Policy) cachesFor(q *decision.Question) *perApplication {
 	a := application{q.Application.Namespace, q.Application.Name}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -281,8 +292,8 @@ func (p *Policy) of(q *decision.Question) *perApplication {
 	return known
 }
 
-// at gives the view of a snapshot, made from the one before.
-func (a *perApplication) at(s *facts.Snapshot) *view {
+// viewOf returns the view of a snapshot. A new view reuses the unchanged parts of the previous one.
+func (a *perApplication) viewOf(s *facts.Snapshot) *view {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.view == nil || a.view.snapshot != s {
@@ -291,6 +302,7 @@ func (a *perApplication) at(s *facts.Snapshot) *view {
 	return a.view
 }
 
+// outcomeOf decodes the result of the main query: the list of approve, defer, deny and warn.
 func outcomeOf(t *ast.Term) (decision.Outcome, error) {
 	var o decision.Outcome
 	var approve []any
@@ -301,7 +313,8 @@ func outcomeOf(t *ast.Term) (decision.Outcome, error) {
 	}
 	for i, into := range outputs {
 		var err error
-		if *into, err = membersOf(list.Elem(i)); err != nil {
+		*into, err = membersOf(list.Elem(i))
+		if err != nil {
 			return o, err
 		}
 	}
@@ -311,7 +324,7 @@ func outcomeOf(t *ast.Term) (decision.Outcome, error) {
 	return o, nil
 }
 
-// membersOf decodes a set or list in order. Anything else counts as one member, which combining then refuses.
+// membersOf decodes a set or list in order. Any other value counts as one member, which decision.Combine then refuses.
 func membersOf(t *ast.Term) ([]any, error) {
 	var members []any
 	var failed error
@@ -341,23 +354,26 @@ func jsonOf(t *ast.Term) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plain(decoded)
+	return withFloatNumbers(decoded)
 }
 
-func plain(v any) (any, error) {
+// withFloatNumbers replaces each json.Number in a decoded document with a float64, in place.
+func withFloatNumbers(v any) (any, error) {
 	var err error
 	switch x := v.(type) {
 	case json.Number:
 		return x.Float64()
 	case []any:
 		for i := range x {
-			if x[i], err = plain(x[i]); err != nil {
+			x[i], err = withFloatNumbers(x[i])
+			if err != nil {
 				return nil, err
 			}
 		}
 	case map[string]any:
 		for k := range x {
-			if x[k], err = plain(x[k]); err != nil {
+			x[k], err = withFloatNumbers(x[k])
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -19,9 +19,9 @@ func (p *Policy) checkOptions(ctx context.Context, b *bundle.Bundle, config any)
 		return nil
 	}
 	// The validator detects some bad values, such as an unknown time zone, by a failing built-in.
-	query, err := p.query(ctx, validator.String()+"(input)", rego.StrictBuiltinErrors(false))
+	query, err := p.prepareQuery(ctx, validator.String()+"(input)", rego.StrictBuiltinErrors(false))
 	if err != nil {
-		return refuse(b, "preparing option_errors: %v", err)
+		return bundleProblem(b, "preparing option_errors: %v", err)
 	}
 	var problems bundle.Problems
 	seen := map[string]bool{}
@@ -38,7 +38,7 @@ func (p *Policy) checkOptions(ctx context.Context, b *bundle.Bundle, config any)
 		}
 	}
 	check("", config)
-	p.options.each(func(label string, checks map[string]any) { check(label, map[string]any{"checks": checks}) })
+	p.options.eachVariant(func(label string, checks map[string]any) { check(label, map[string]any{"checks": checks}) })
 	if len(problems) > 0 {
 		return problems
 	}
@@ -71,8 +71,8 @@ func optionErrors(ctx context.Context, query rego.PreparedEvalQuery, doc any) ([
 	return texts, err
 }
 
-// probe asks one question over empty facts, to prove that the policy can be evaluated. The verdict does not matter.
-func (p *Policy) probe(ctx context.Context) *decision.SystemError {
+// probeDecision evaluates one input over empty facts, to prove that the policy can be evaluated. The verdict does not matter.
+func (p *Policy) probeDecision(ctx context.Context) *decision.SystemError {
 	q := &decision.Question{
 		Operation:   decision.Operation{ID: "probe", Type: decision.Deployment, Stage: decision.StageRemove, Pod: "probe-0", Set: "probe", TakesDown: true},
 		Application: decision.Application{Name: "probe", Namespace: "probe", Policy: p.name},

@@ -18,9 +18,9 @@ import (
 // seenValue is a term that a policy has read.
 type seenValue struct{ term *ast.Term }
 
-// JSON gives the value unless it is too large.
-func (v seenValue) JSON(most int) ([]byte, bool) {
-	if !bundle.Fits(v.term.Value, &most) {
+// JSON returns the value as JSON, or false if it is larger than maxBytes.
+func (v seenValue) JSON(maxBytes int) ([]byte, bool) {
+	if !bundle.Fits(v.term.Value, &maxBytes) {
 		return nil, false
 	}
 	decoded, err := ast.JSON(v.term.Value)
@@ -31,24 +31,23 @@ func (v seenValue) JSON(most int) ([]byte, bool) {
 	return text, err == nil
 }
 
-// Fact is what a record tells of one path below data.facts.
+// Fact is a record's value at one path below data.facts.
 type Fact struct {
 	Path []string
-	// Value is decoded JSON. Absent says that nothing was there.
+	// Value is decoded JSON. Absent is true if nothing was there.
 	Value  any
 	Absent bool
 }
 
-// Recorded is a policy that evaluates recorded questions. It sees only the record's facts. Not safe for concurrent
-// use.
+// Recorded is a policy that evaluates recorded inputs. It sees only the record's facts. Not safe for concurrent use.
 type Recorded struct {
 	*Policy
 	facts *recording
-	// trace is nil unless somebody wants an explanation.
+	// trace is nil until EnableTrace is called.
 	trace *trace
 }
 
-// Recorded prepares the policy for one record.
+// Recorded returns the policy with the facts of one record.
 func (p *Policy) Recorded(known []Fact) (*Recorded, error) {
 	r := &recording{known: map[string]*ast.Term{}, missing: map[string]bool{}}
 	for _, f := range known {
@@ -64,31 +63,31 @@ func (p *Policy) Recorded(known []Fact) (*Recorded, error) {
 	return &Recorded{Policy: p, facts: r}, nil
 }
 
-// Evaluate asks the policy; the snapshot is not looked at.
+// Evaluate evaluates the policy on the recorded facts. It ignores the snapshot.
 func (r *Recorded) Evaluate(ctx context.Context, q *decision.Question, _ *facts.Snapshot) decision.Outcome {
-	var following []rego.EvalOption
+	var tracing []rego.EvalOption
 	if r.trace != nil {
-		following = append(following, rego.EvalQueryTracer(r.trace))
+		tracing = append(tracing, rego.EvalQueryTracer(r.trace))
 	}
-	value, fault := r.run(ctx, &r.outputs, wholeInput(q), r.facts, following...)
-	return r.outcome(value, fault)
+	value, fault := r.runQuery(ctx, &r.outputs, wholeInput(q), r.facts, tracing...)
+	return r.decodeOutcome(value, fault)
 }
 
-// Parameters asks for an approval's parameters; the snapshot is not looked at.
+// Parameters evaluates an approval's parameters on the recorded facts. It ignores the snapshot.
 func (r *Recorded) Parameters(ctx context.Context, q *decision.Question, _ *facts.Snapshot) (any, *decision.SystemError) {
 	if r.parameters == nil {
 		return nil, nil
 	}
-	return r.decodeParameters(r.run(ctx, r.parameters, wholeInput(q), r.facts))
+	return r.decodeParameters(r.runQuery(ctx, r.parameters, wholeInput(q), r.facts))
 }
 
 // Missing lists the paths below data.facts that rules read and the record lacks, as sorted JSON pointers. If any path
 // is missing, the policy's answer is meaningless.
 func (r *Recorded) Missing() []string { return slices.Sorted(maps.Keys(r.facts.missing)) }
 
-// Fact is the decoded value at a path below data.facts; nil when it was absent or is not recorded.
+// Fact returns the decoded value at a path below data.facts, or nil if it was absent or is not recorded.
 func (r *Recorded) Fact(path ...string) any {
-	if found, _ := r.facts.find(path); found != nil {
+	if found, _ := r.facts.findRecorded(path); found != nil {
 		if value, err := ast.JSON(found.Value); err == nil {
 			return value
 		}
@@ -96,26 +95,27 @@ func (r *Recorded) Fact(path ...string) any {
 	return nil
 }
 
-// recording is a source of facts that knows some paths. The keys of its maps are JSON pointers.
+// recording is a source of facts that has only some paths. The keys of its maps are JSON pointers.
 type recording struct {
-	// known is nil for a path at which nothing was.
+	// known has nil for a path at which nothing was.
 	known   map[string]*ast.Term
 	missing map[string]bool
 }
 
-func (r *recording) read(path []string) *ast.Term {
-	found, known := r.find(path)
+// readFact returns the value at a path. If the record does not cover the path, it adds the path to missing.
+func (r *recording) readFact(path []string) *ast.Term {
+	found, known := r.findRecorded(path)
 	if !known {
 		r.missing[contract.Pointer(path)] = true
 	}
 	return found
 }
 
-// find gives the value at a path, and whether the record covers the path.
-func (r *recording) find(path []string) (*ast.Term, bool) {
+// findRecorded returns the value at a path, and whether the record covers the path.
+func (r *recording) findRecorded(path []string) (*ast.Term, bool) {
 	for i := range len(path) + 1 {
 		if above, known := r.known[contract.Pointer(path[:i])]; known {
-			return find(above, path[i:]), true
+			return termAt(above, path[i:]), true
 		}
 	}
 	return nil, false

@@ -11,9 +11,8 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
-// commonInputs are the parts of a question that are mostly the same from one pod to the next: thresholds, the kind of
-// step, and the application's health. The list decides only what is worth keeping. A value is reused only after its
-// inputs were compared.
+// commonInputs are the parts of an input that are mostly the same from one pod to the next: thresholds, the kind of step, and the
+// application's health. The list decides only what is worth caching. A value is reused only after its inputs were compared.
 var commonInputs = []string{
 	"options", "disabled", "election", "application.bootstrapping", "totals.pods", "totals.unexpected",
 	"operation.type", "operation.stage", "operation.takes_down", "operation.leaves", "operation.joins",
@@ -26,14 +25,14 @@ type document struct {
 	path ast.Ref
 	// slot is the document's index in a ruleCache.
 	slot int
-	// shared: the document is the library's, and reads no facts and only commonInputs. All permitted built-ins are
-	// deterministic, so its value follows from the thresholds and from inputs.
+	// shared is true if the document is the library's, and reads no facts and only commonInputs. All permitted built-ins are deterministic,
+	// so its value follows from the thresholds and from inputs.
 	shared bool
 	inputs []ast.Ref
 	last   atomic.Pointer[sharedValue]
 }
 
-// sharedValue is a document's value, with what it was made from. An absent input is nil.
+// sharedValue is a document's value, with the inputs that it was computed from. An absent input is nil.
 type sharedValue struct {
 	inputs []ast.Value
 	value  *ast.Term
@@ -42,7 +41,8 @@ type sharedValue struct {
 // documents are those of one scope, by the hash of their paths. Safe for concurrent use.
 type documents map[int]*document
 
-// documentsOf leaves out functions, rules with keys in their names, and a second path with the same hash.
+// documentsOf returns the documents of the reached rules. It leaves out functions, rules with keys in their names, and a second path with
+// the same hash.
 func documentsOf(reached *dependencies) documents {
 	all := documents{}
 	for rule := range reached.rules {
@@ -59,10 +59,11 @@ func documentsOf(reached *dependencies) documents {
 	return all
 }
 
-// sharedInputs are the paths to compare beside the thresholds; false when the value is not to be shared.
+// sharedInputs returns the paths, other than thresholds, that must be equal for a value to be reused. It returns false if the value must
+// not be shared.
 func sharedInputs(reads *dependencies) ([]ast.Ref, bool) {
 	var inputs []ast.Ref
-	for _, path := range reads.input.paths() {
+	for _, path := range reads.input.selectedPaths() {
 		dotted := strings.Join(path, ".") + "."
 		if !slices.ContainsFunc(commonInputs, func(common string) bool { return strings.HasPrefix(dotted, common+".") }) {
 			return nil, false
@@ -71,7 +72,7 @@ func sharedInputs(reads *dependencies) ([]ast.Ref, bool) {
 			inputs = append(inputs, bundle.DataRef(path...)[1:])
 		}
 	}
-	return inputs, !reads.data.has(factsRoot)
+	return inputs, !reads.data.hasKey(factsRoot)
 }
 
 // noValue stands for a document that is known to be undefined.
@@ -109,7 +110,8 @@ func (c *ruleCache) Pop() {
 	c.VirtualCache.Pop()
 }
 
-func (c *ruleCache) document(path ast.Ref) *document {
+// documentAt returns the document at a path, or nil if OPA's own cache is responsible for it.
+func (c *ruleCache) documentAt(path ast.Ref) *document {
 	if c.depth > 0 {
 		return nil
 	}
@@ -119,14 +121,14 @@ func (c *ruleCache) document(path ast.Ref) *document {
 	return nil
 }
 
-// Get gives a known value, or says that the document is known to be undefined.
+// Get returns a known value, or reports that the document is known to be undefined.
 func (c *ruleCache) Get(path ast.Ref) (value *ast.Term, undefined bool) {
-	d := c.document(path)
+	d := c.documentAt(path)
 	if d == nil {
 		return c.VirtualCache.Get(path)
 	}
 	if c.values[d.slot] == nil {
-		c.values[d.slot] = c.reuse(d)
+		c.values[d.slot] = c.reusableValue(d)
 	}
 	if c.values[d.slot] == noValue {
 		return nil, true
@@ -134,14 +136,15 @@ func (c *ruleCache) Get(path ast.Ref) (value *ast.Term, undefined bool) {
 	return c.values[d.slot], false
 }
 
-// Put notes a value; nil is undefined.
+// Put stores a value. nil means undefined.
 func (c *ruleCache) Put(path ast.Ref, value *ast.Term) {
-	d := c.document(path)
+	d := c.documentAt(path)
 	if d == nil {
 		c.VirtualCache.Put(path, value)
 		return
 	}
-	if c.values[d.slot] = value; value == nil {
+	c.values[d.slot] = value
+	if value == nil {
 		c.values[d.slot] = noValue
 	}
 	if d.shared {
@@ -149,18 +152,25 @@ func (c *ruleCache) Put(path ast.Ref, value *ast.Term) {
 	}
 }
 
-// reuse gives the last value if it was made from the same inputs, else nil.
-func (c *ruleCache) reuse(d *document) *ast.Term {
+// reusableValue returns the document's last value if it was computed from the same inputs, else nil.
+func (c *ruleCache) reusableValue(d *document) *ast.Term {
 	last := d.last.Load()
 	if last == nil {
 		return nil
 	}
 	for i, was := range last.inputs {
-		if is := c.inputAt(d.inputs[i]); (is == nil) != (was == nil) || is != nil && !ast.ValueEqual(is, was) {
+		if !equalOrBothAbsent(c.inputAt(d.inputs[i]), was) {
 			return nil
 		}
 	}
 	return last.value
+}
+
+func equalOrBothAbsent(a, b ast.Value) bool {
+	if a == nil || b == nil {
+		return a == nil && b == nil
+	}
+	return ast.ValueEqual(a, b)
 }
 
 func (c *ruleCache) inputAt(path ast.Ref) ast.Value {
@@ -170,9 +180,9 @@ func (c *ruleCache) inputAt(path ast.Ref) ast.Value {
 	return nil
 }
 
-// share offers the new values to later evaluations. Call it only after a success: OPA goes on after a built-in has
-// failed, and puts a value before it knows whether another one conflicts.
-func (c *ruleCache) share() {
+// shareValues offers the new values to later evaluations. Call it only after a success: OPA goes on after a built-in has failed, and puts
+// a value before it knows whether another one conflicts.
+func (c *ruleCache) shareValues() {
 	for _, d := range c.evaluated {
 		made := &sharedValue{value: c.values[d.slot], inputs: make([]ast.Value, len(d.inputs))}
 		for i, path := range d.inputs {

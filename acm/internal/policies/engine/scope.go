@@ -8,13 +8,13 @@ import (
 
 // scope is the part of a policy that can run under one set of thresholds. Safe for concurrent use.
 type scope struct {
-	// reads is what the rules can read of a question, and encode leaves out most of the rest.
+	// reads is what the rules can read of an input. encode leaves out most other parts.
 	reads     *selection
 	encode    encoder
 	documents documents
 }
 
-// scopeOf makes a scope at its first use. Options never change, and a policy has few.
+// scopeOf returns the scope of a set of thresholds, and creates it at the first use. Options never change, and a policy has few.
 func (p *Policy) scopeOf(o *decision.Options) *scope {
 	known, ok := p.scopes.Load(o)
 	if !ok {
@@ -24,24 +24,24 @@ func (p *Policy) scopeOf(o *decision.Options) *scope {
 }
 
 func (p *Policy) newScope(o *decision.Options) *scope {
-	outputs := append([]ast.Ref{p.own("approve"), p.own("parameters")}, p.needed...)
+	outputs := append([]ast.Ref{p.outputRef("approve"), p.outputRef("parameters")}, p.needed...)
 	// A check runs when it is a key of input.options. The thresholds put it there, or a rule's `with` does.
 	given := &selection{keys: map[string]*selection{optionsKey: {}}}
 	if o != nil {
 		for check := range o.Checks {
-			given.add(ast.Ref{ast.StringTerm(optionsKey), ast.StringTerm(check)})
+			given.addPath(ast.Ref{ast.StringTerm(optionsKey), ast.StringTerm(check)})
 		}
 	}
 	for rule := range dependenciesOf(p.compiler, everything, outputs...).rules {
 		ast.WalkWiths(rule, func(w *ast.With) bool {
 			if target, ok := w.Target.Value.(ast.Ref); ok && target.HasPrefix(ast.InputRootRef) {
-				given.add(target[1:])
+				given.addPath(target[1:])
 			}
 			return false
 		})
 	}
-	reached := dependenciesOf(p.compiler, given.below(optionsKey), outputs...)
-	return &scope{reads: &reached.input, encode: encoderFor(questionType, &reached.input), documents: documentsOf(reached)}
+	reached := dependenciesOf(p.compiler, given.belowKey(optionsKey), outputs...)
+	return &scope{reads: &reached.input, encode: encoderFor(inputType, &reached.input), documents: documentsOf(reached)}
 }
 
 const optionsKey = "options"

@@ -17,9 +17,9 @@ import (
 
 // requireAsPlainOPA compares with an evaluation that gets the whole question and reuses nothing.
 func requireAsPlainOPA(t *rapid.T, p *Policy, q *decision.Question, s *facts.Snapshot) {
-	require.Equal(t, p.outcome(p.run(t.Context(), &p.outputs, wholeInput(q), newView(s, nil))), p.Evaluate(t.Context(), q, s))
+	require.Equal(t, p.decodeOutcome(p.runQuery(t.Context(), &p.outputs, wholeInput(q), newView(s, nil))), p.Evaluate(t.Context(), q, s))
 	if p.parameters != nil {
-		want, wantFault := p.decodeParameters(p.run(t.Context(), p.parameters, wholeInput(q), newView(s, nil)))
+		want, wantFault := p.decodeParameters(p.runQuery(t.Context(), p.parameters, wholeInput(q), newView(s, nil)))
 		got, fault := p.Parameters(t.Context(), q, s)
 		require.Equal(t, wantFault, fault)
 		require.Equal(t, want, got)
@@ -82,7 +82,7 @@ func withLibrary(t *testing.T, rules string, library ...string) *Policy {
 		modules[text] = text
 	}
 	p.compiler = ast.MustCompileModules(modules)
-	require.NoError(t, p.prepare(t.Context()))
+	require.NoError(t, p.prepareQueries(t.Context()))
 	return p
 }
 

@@ -25,40 +25,40 @@ type store struct {
 
 // source provides data.facts, from a live view or from a record.
 type source interface {
-	// read finds what is below a path of keys; nil when nothing is.
-	read(path []string) *ast.Term
+	// readFact returns the term at a path of keys, or nil if nothing is there.
+	readFact(path []string) *ast.Term
 }
 
-// transaction binds one evaluation to one source of facts, and notes what is read there.
+// transaction binds one evaluation to one source of facts, and records what is read there.
 type transaction struct {
 	facts source
 	reads *contract.Reads
 }
 
-// ID is the same for all: the store keeps no state by transaction.
+// ID returns a constant: the store keeps no state by transaction.
 func (transaction) ID() uint64 { return 1 }
 
 var errReadOnly = errors.New("policies are given their data read only")
 
-// NewTransaction gives one without facts; evaluations bring their own.
+// NewTransaction returns a transaction without facts. Evaluations bring their own.
 func (s *store) NewTransaction(context.Context, ...storage.TransactionParams) (storage.Transaction, error) {
 	return transaction{}, nil
 }
 
-// Read gives an ast.Value, or a not-found error.
+// Read returns an ast.Value, or a not-found error.
 func (s *store) Read(_ context.Context, txn storage.Transaction, path storage.Path) (any, error) {
 	t, _ := txn.(transaction)
 	var found *ast.Term
 	switch {
 	case len(path) == 0:
-		found = s.root(t)
+		found = s.wholeData(t)
 	case path[0] == factsRoot:
 		if t.facts != nil {
-			found = t.facts.read(path[1:])
-			t.note(path[1:], found)
+			found = t.facts.readFact(path[1:])
+			t.recordRead(path[1:], found)
 		}
 	default:
-		found = find(s.data, path)
+		found = termAt(s.data, path)
 	}
 	if found == nil {
 		return nil, errNotFound
@@ -69,7 +69,8 @@ func (s *store) Read(_ context.Context, txn storage.Transaction, path storage.Pa
 // errNotFound is shared: a missing fact is an ordinary answer and must cost nothing.
 var errNotFound = &storage.Error{Code: storage.NotFoundErr, Message: "document not found"}
 
-func (t transaction) note(path []string, found *ast.Term) {
+// recordRead adds a read to the transaction's list, if it has one. found is nil for an absent fact.
+func (t transaction) recordRead(path []string, found *ast.Term) {
 	switch {
 	case t.reads == nil:
 	case found == nil:
@@ -79,13 +80,14 @@ func (t transaction) note(path []string, found *ast.Term) {
 	}
 }
 
-func (s *store) root(t transaction) *ast.Term {
+// wholeData returns all of data: the bundle's own and the facts.
+func (s *store) wholeData(t transaction) *ast.Term {
 	own, ok := s.data.Value.(ast.Object)
 	if !ok || t.facts == nil {
 		return s.data
 	}
-	all := cmp.Or(t.facts.read(nil), ast.InternedEmptyObject)
-	t.note(nil, all)
+	all := cmp.Or(t.facts.readFact(nil), ast.InternedEmptyObject)
+	t.recordRead(nil, all)
 	whole := ast.NewObject([2]*ast.Term{ast.StringTerm(factsRoot), all})
 	own.Foreach(whole.Insert)
 	return ast.NewTerm(whole)
@@ -105,10 +107,10 @@ func (s *store) Commit(context.Context, storage.Transaction) error { return nil 
 // Abort does nothing.
 func (s *store) Abort(context.Context, storage.Transaction) {}
 
-// Truncate refuses.
+// Truncate returns an error: the store is read only.
 func (s *store) Truncate(context.Context, storage.Transaction, storage.TransactionParams, storage.Iterator) error {
 	return errReadOnly
 }
 
-// ListPolicies gives none; the compiler holds them. An error here would fail every preparation.
+// ListPolicies returns no policies, since the compiler holds them. An error here would fail every preparation.
 func (s *store) ListPolicies(context.Context, storage.Transaction) ([]string, error) { return nil, nil }

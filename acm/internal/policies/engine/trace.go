@@ -12,16 +12,16 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// Rule is where an answer comes from.
+// Rule describes the rule that produced a reason or an approval.
 type Rule struct {
 	// Place is file:line. Title and Description are those of its METADATA, often empty.
 	Place, Title, Description string
-	// Read is what the rule and its helpers looked at. The values that decided come first.
-	Read []Look
+	// Read has the values that the rule and its helpers read. Those that decided come first.
+	Read []ReadValue
 }
 
-// Look is one value that a rule looked at.
-type Look struct {
+// ReadValue is one value that a rule read.
+type ReadValue struct {
 	// Path is as in Rego: "input.target.down".
 	Path string
 	// Keys are those of Path, after input or data.
@@ -30,7 +30,7 @@ type Look struct {
 	Value string
 }
 
-// Values of a Look that stand for one that cannot be shown.
+// Placeholders for a ReadValue that cannot be shown.
 const (
 	NotRecorded = `"(masked or not recorded)"`
 	TooLarge    = `"(too large to show)"`
@@ -38,43 +38,43 @@ const (
 
 // A rule can make a value that is small in memory and huge as text, and pass it on with `with`.
 const (
-	maxLookBytes  = 256 << 10
+	maxValueBytes = 256 << 10
 	maxTraceBytes = 4 << 20
 )
 
-// trace follows an evaluation: which rule gave which reason, and what each rule looked at. It costs several times the
-// evaluation and is only for explaining.
+// trace records an evaluation: which rule gave which reason, and what each rule read. It costs several times as much as the evaluation,
+// and is only for explanations.
 type trace struct {
 	policy *Policy
 	facts  *recording
 	input  *ast.Term
 	// frames are by the id of their query.
 	frames map[uint64]*frame
-	rules  map[*ast.Rule]*ruleLooks
-	given  []*given
-	// feeding are the earlier expressions that share variables with one that has failed.
+	rules  map[*ast.Rule]*ruleReads
+	given  []*givenReason
+	// feeding caches the results of feedingExprs.
 	feeding map[*ast.Expr][]*ast.Expr
 	// approved are the bundle's rules that approve.
 	approved []*ast.Rule
-	// shown is how many bytes of values describe has given.
+	// shown is how many bytes of values describeReason has returned.
 	shown int
 }
 
-// Follow makes the evaluations after it tell where their answers come from.
-func (r *Recorded) Follow() {
-	r.trace = &trace{policy: r.Policy, facts: r.facts, frames: map[uint64]*frame{}, rules: map[*ast.Rule]*ruleLooks{}, feeding: map[*ast.Expr][]*ast.Expr{}}
+// EnableTrace makes later evaluations record which rules their results come from.
+func (r *Recorded) EnableTrace() {
+	r.trace = &trace{policy: r.Policy, facts: r.facts, frames: map[uint64]*frame{}, rules: map[*ast.Rule]*ruleReads{}, feeding: map[*ast.Expr][]*ast.Expr{}}
 }
 
-// Origin is the rule that gave a reason; false for reasons of the ACM itself. Only after Follow.
+// Origin returns the rule that gave a reason, or false for a reason of the ACM itself. It requires EnableTrace.
 func (r *Recorded) Origin(code, message string) (Rule, bool) {
-	g := r.trace.origin(code, message)
+	g := r.trace.findReason(code, message)
 	if g == nil {
 		return Rule{}, false
 	}
-	return r.trace.describe(g), true
+	return r.trace.describeReason(g), true
 }
 
-// Approving are the bundle's rules that approved, without what they looked at: that would be everything. Only after Follow.
+// Approving returns the bundle's rules that approved, without what they read: that would be everything. It requires EnableTrace.
 func (r *Recorded) Approving() []Rule {
 	var rules []Rule
 	for _, rule := range r.trace.approved {
@@ -83,17 +83,17 @@ func (r *Recorded) Approving() []Rule {
 	return rules
 }
 
-// Objections are the bundle's own rules that may object, without those that pass on what the library says.
+// Objections returns the bundle's own deny and defer rules, without those that only forward the library's reasons.
 func (p *Policy) Objections() []Rule {
 	var own []Rule
 	for _, output := range []string{"deny", "defer"} {
-		for _, rule := range p.compiler.GetRulesExact(p.own(output)) {
-			passes := false
+		for _, rule := range p.compiler.GetRulesExact(p.outputRef(output)) {
+			forwards := false
 			ast.WalkRefs(rule.Body, func(ref ast.Ref) bool {
-				passes = passes || ref.HasPrefix(bundle.DataRef("acm", output))
-				return passes
+				forwards = forwards || ref.HasPrefix(bundle.DataRef("acm", output))
+				return forwards
 			})
-			if !passes {
+			if !forwards {
 				own = append(own, ruleOf(rule))
 			}
 		}
@@ -101,7 +101,7 @@ func (p *Policy) Objections() []Rule {
 	return own
 }
 
-// Objects says whether a check of the library can object at all; some only carry thresholds.
+// Objects reports whether a check of the library has a deny or defer rule. Some checks only carry thresholds.
 func (p *Policy) Objects(check string) bool {
 	return slices.ContainsFunc([]string{"deny", "defer"}, func(output string) bool {
 		return len(p.compiler.GetRulesExact(bundle.DataRef("acm", "checks", check, output))) > 0
@@ -109,7 +109,7 @@ func (p *Policy) Objects(check string) bool {
 }
 
 func ruleOf(rule *ast.Rule) Rule {
-	r := Rule{Place: place(rule.Location)}
+	r := Rule{Place: formatLocation(rule.Location)}
 	for _, a := range rule.Annotations {
 		r.Title = cmp.Or(a.Title, r.Title)
 		if a.Description != "" {
@@ -121,34 +121,34 @@ func ruleOf(rule *ast.Rule) Rule {
 
 // frame is a query that runs in a rule: the rule's body, or one nested in it.
 type frame struct {
-	seen *ruleLooks
+	seen *ruleReads
 	body ast.Body
 	// current is the expression that was begun last.
 	current *ast.Expr
-	// negated and collects: the query is within a `not`, or a comprehension. Its failure is not the rule's.
+	// negated is true within a `not`, and collects within a comprehension. Such a query's failure is not the rule's.
 	negated, collects bool
 }
 
-// given is a reason as a rule gave it.
-type given struct {
+// givenReason is a reason as a rule gave it.
+type givenReason struct {
 	code, message string
 	rule          *ast.Rule
 	// held is what the rule's body read for this reason.
-	held looks
-	// described is nil until describe has run.
+	held readSet
+	// described is nil until describeReason has run.
 	described *Rule
 }
 
-// Enabled is true.
+// Enabled returns true.
 func (t *trace) Enabled() bool { return true }
 
-// Config asks for no copies of variables: what is needed is looked up as it happens.
+// Config requests no copies of variables: TraceEvent looks up the values that it needs.
 func (t *trace) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
 
-// TraceEvent takes one event.
+// TraceEvent records what an expression reads, and whether an expression, a body or a rule held.
 func (t *trace) TraceEvent(e topdown.Event) {
 	if e.Op == topdown.EnterOp {
-		t.begin(&e)
+		t.enterQuery(&e)
 		return
 	}
 	f := t.frames[e.QueryID]
@@ -159,35 +159,35 @@ func (t *trace) TraceEvent(e topdown.Event) {
 	case *ast.Expr:
 		if e.Op == topdown.EvalOp {
 			f.current = node
-			t.look(bindingsOf(&e), f.seen.all, node, f.body, true)
+			t.recordExpr(bindingsOf(&e), f.seen.all, node, f.body, true)
 		}
 		if e.Op == topdown.FailOp && !f.negated && !f.collects {
 			f.seen.hasFailed = true
-			t.lookAtFailure(bindingsOf(&e), f.seen.failed, node, f.body)
+			t.recordFailure(bindingsOf(&e), f.seen.failed, node, f.body)
 		}
 	case ast.Body:
 		if e.Op == topdown.ExitOp {
-			t.lookAtBody(bindingsOf(&e), node, f.seen.all)
+			t.recordBody(bindingsOf(&e), node, f.seen.all)
 		}
 		if e.Op == topdown.ExitOp && f.collects && !f.negated {
-			t.lookAtBody(bindingsOf(&e), node, f.seen.collected)
+			t.recordBody(bindingsOf(&e), node, f.seen.collected)
 		}
 	case *ast.Rule:
 		if e.Op == topdown.ExitOp {
 			f.seen.hasHeld = true
-			t.lookAtBody(bindingsOf(&e), node.Body, f.seen.all, f.seen.held)
-			t.gave(&e, node)
+			t.recordBody(bindingsOf(&e), node.Body, f.seen.all, f.seen.held)
+			t.recordResult(&e, node)
 		}
 	}
 }
 
-// begin notes in which rule a query runs.
-func (t *trace) begin(e *topdown.Event) {
+// enterQuery creates the frame of a query, so that its events count for the rule that it runs in.
+func (t *trace) enterQuery(e *topdown.Event) {
 	if t.input == nil {
 		t.input = e.Input()
 	}
 	if rule, ok := e.Node.(*ast.Rule); ok {
-		t.frames[e.QueryID] = &frame{seen: t.enter(rule), body: rule.Body}
+		t.frames[e.QueryID] = &frame{seen: t.ensureReads(rule), body: rule.Body}
 		return
 	}
 	parent := t.frames[e.ParentID]
@@ -197,16 +197,18 @@ func (t *trace) begin(e *topdown.Event) {
 	f := *parent
 	f.body, _ = e.Node.(ast.Body)
 	if in := parent.current; in != nil {
-		f.negated = f.negated || negates(in)
-		f.collects = f.collects || !in.IsEvery() && ast.ContainsComprehensions(in)
+		f.negated = f.negated || isNegated(in)
+		inComprehension := !in.IsEvery() && ast.ContainsComprehensions(in)
+		f.collects = f.collects || inComprehension
 	}
 	t.frames[e.QueryID] = &f
 }
 
-// gave keeps the rule that first gave a reason: others pass it on.
-func (t *trace) gave(e *topdown.Event, rule *ast.Rule) {
+// recordResult records the reason or the approval of a rule that has held. Of a reason it keeps only the first rule, since the others
+// forward it.
+func (t *trace) recordResult(e *topdown.Event, rule *ast.Rule) {
 	if rule.Head.Key == nil {
-		if rule.Ref().Equal(t.policy.own("approve")) && !slices.Contains(t.approved, rule) {
+		if rule.Ref().Equal(t.policy.outputRef("approve")) && !slices.Contains(t.approved, rule) {
 			t.approved = append(t.approved, rule)
 		}
 		return
@@ -215,10 +217,12 @@ func (t *trace) gave(e *topdown.Event, rule *ast.Rule) {
 	if !ok {
 		return
 	}
-	code, message := textAt(reason, "code"), acmv1.CutText(textAt(reason, "message"), acmv1.MaxReasonMessage) // as in the decision
-	if code != "" && t.origin(code, message) == nil {
-		g := &given{code: code, message: message, rule: rule, held: newLooks()}
-		t.lookAtBody(bindingsOf(e), rule.Body, g.held)
+	code := textAt(reason, "code")
+	// The message is shortened as in the decision.
+	message := acmv1.CutText(textAt(reason, "message"), acmv1.MaxReasonMessage)
+	if code != "" && t.findReason(code, message) == nil {
+		g := &givenReason{code: code, message: message, rule: rule, held: newReadSet()}
+		t.recordBody(bindingsOf(e), rule.Body, g.held)
 		t.given = append(t.given, g)
 	}
 }
@@ -232,7 +236,8 @@ func textAt(o ast.Object, key string) string {
 	return ""
 }
 
-func (t *trace) origin(code, message string) *given {
+// findReason returns the recorded reason with that code and message, or nil.
+func (t *trace) findReason(code, message string) *givenReason {
 	for _, g := range t.given {
 		if g.code == code && g.message == message {
 			return g
@@ -249,14 +254,15 @@ func (t *trace) origin(code, message string) *given {
 // notRecorded stands for a fact that the record does not cover, which is not the same as an absent fact.
 var notRecorded = ast.StringTerm(strings.Trim(NotRecorded, `"`))
 
+// textOf returns a value as JSON, "" for nil, or TooLarge if it exceeds the limit for one value or for the whole trace.
 func (t *trace) textOf(value *ast.Term) string {
 	if value == nil {
 		return ""
 	}
-	most := min(maxLookBytes, maxTraceBytes-t.shown)
-	text, fits := seenValue{value}.JSON(most)
+	maxBytes := min(maxValueBytes, maxTraceBytes-t.shown)
+	text, fits := seenValue{value}.JSON(maxBytes)
 	if !fits {
-		t.shown += max(0, most)
+		t.shown += max(0, maxBytes)
 		return TooLarge
 	}
 	t.shown += len(text)

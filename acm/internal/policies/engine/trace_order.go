@@ -9,19 +9,21 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 )
 
-// describe tells of the rule of a reason, with everything that it and its helpers looked at.
-func (t *trace) describe(g *given) Rule {
+// describeReason returns the rule of a reason, with everything that it and its helpers read.
+func (t *trace) describeReason(g *givenReason) Rule {
 	if g.described != nil {
 		return *g.described
 	}
 	own := !g.rule.Ref().HasPrefix(libraryRef)
-	all, _ := gather(own, t.everything, t.of(g.rule).all)
-	deciding, depth := gather(own, t.deciding, g.held, t.of(g.rule).collected)
+	all, _ := gatherReads(own, t.allReads, t.readsOf(g.rule).all)
+	deciding, depth := gatherReads(own, t.decidingReads, g.held, t.readsOf(g.rule).collected)
 	maps.Copy(all, deciding)
 	var paths []string
 	sorted := slices.Sorted(maps.Keys(all))
 	for i, path := range sorted {
-		if !all[path].part || i+1 == len(sorted) || !within(sorted[i+1], path) {
+		// A collection is left out if one of its elements is listed. In sorted order, that element comes next.
+		hasListedElement := i+1 < len(sorted) && isBelowPath(sorted[i+1], path)
+		if !all[path].part || !hasListedElement {
 			paths = append(paths, path)
 		}
 	}
@@ -34,7 +36,7 @@ func (t *trace) describe(g *given) Rule {
 	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Or(rank(a)-rank(b), depth[a]-depth[b]) })
 	r := ruleOf(g.rule)
 	for _, path := range paths {
-		r.Read = append(r.Read, Look{Path: path, Keys: all[path].keys, Value: t.textOf(all[path].value)})
+		r.Read = append(r.Read, ReadValue{Path: path, Keys: all[path].keys, Value: t.textOf(all[path].value)})
 	}
 	g.described = &r
 	return r
@@ -45,7 +47,7 @@ const (
 	kindFact = iota
 	kindDerived
 	kindOther
-	// kindStep only says that a rule applies to the step.
+	// kindStep only shows that a rule applies to the step.
 	kindStep
 	kinds
 )
@@ -57,33 +59,37 @@ func kindOf(path string) int {
 		return kindStep
 	}
 	switch {
-	case within(path, "data.facts"):
+	case isBelowPath(path, "data.facts"):
 		return kindFact
-	case within(path, "input.target"), within(path, "input.totals"), strings.HasPrefix(path, "input.election"):
+	case isBelowPath(path, "input.target"), isBelowPath(path, "input.totals"), strings.HasPrefix(path, "input.election"):
 		return kindDerived
 	}
 	return kindOther
 }
 
-func within(path, above string) bool {
+func isBelowPath(path, above string) bool {
 	return strings.HasPrefix(path, above+".") || strings.HasPrefix(path, above+"[")
 }
 
-// gather follows helpers breadth first. It gives the values, and behind how many helpers each was found. For a bundle's own
-// rule it stays out of the library's verdicts: their reasons have explanations of their own.
-func gather(own bool, follow func([]*ast.Rule, bool) []looks, level ...looks) (map[string]look, map[string]int) {
-	found, depth, visited := map[string]look{}, map[string]int{}, map[use]bool{}
+// gatherReads follows helpers breadth first. It returns the values, and behind how many helpers each was found. For a bundle's own rule
+// it does not enter the library's verdicts: their reasons have explanations of their own.
+func gatherReads(own bool, follow func([]*ast.Rule, bool) []readSet, level ...readSet) (map[string]tracedValue, map[string]int) {
+	found := map[string]tracedValue{}
+	depth := map[string]int{}
+	visited := map[helperUse]bool{}
 	for n := 0; len(level) > 0; n++ {
-		var next []looks
+		var next []readSet
 		for _, l := range level {
 			for path, value := range l.paths {
 				if _, known := found[path]; !known {
-					found[path], depth[path] = value, n
+					found[path] = value
+					depth[path] = n
 				}
 			}
 			for u, rules := range l.uses {
 				if !visited[u] && (!own || !isVerdict(u.first)) {
-					visited[u], next = true, append(next, follow(rules, u.held)...)
+					visited[u] = true
+					next = append(next, follow(rules, u.held)...)
 				}
 			}
 		}
@@ -92,25 +98,29 @@ func gather(own bool, follow func([]*ast.Rule, bool) []looks, level ...looks) (m
 	return found, depth
 }
 
-// isVerdict is true for acm.clear, acm.defer and the rest of that package, and for the outputs of a check.
+// isVerdict reports whether the rule is acm.clear, acm.defer or another rule of that package, or an output of a check.
 func isVerdict(rule *ast.Rule) bool {
 	in := rule.Module.Package.Path
-	return in.Equal(libraryRef) || in.HasPrefix(libraryRef) && slices.Contains([]string{"deny", "defer", "warn"}, rule.Head.Ref()[0].String())
+	if in.Equal(libraryRef) {
+		return true
+	}
+	return in.HasPrefix(libraryRef) && slices.Contains([]string{"deny", "defer", "warn"}, rule.Head.Ref()[0].String())
 }
 
-func (t *trace) everything(rules []*ast.Rule, _ bool) (all []looks) {
+// allReads returns everything that the rules of a helper read.
+func (t *trace) allReads(rules []*ast.Rule, _ bool) (all []readSet) {
 	for _, rule := range rules {
-		all = append(all, t.of(rule).all)
+		all = append(all, t.readsOf(rule).all)
 	}
 	return all
 }
 
-// deciding is what made a helper hold, or fail. The caller's expression only suggests which of the two happened:
-// `idle == false` may hold because every rule but the default failed.
-func (t *trace) deciding(rules []*ast.Rule, held bool) []looks {
-	var holding, failing []looks
+// decidingReads returns the reads that made a helper hold, or fail. held comes from the caller's expression, and only suggests which of
+// the two happened: `idle == false` may hold because every rule but the default failed.
+func (t *trace) decidingReads(rules []*ast.Rule, held bool) []readSet {
+	var holding, failing []readSet
 	for _, rule := range rules {
-		seen := t.of(rule)
+		seen := t.readsOf(rule)
 		if seen.hasHeld && !rule.Default {
 			holding = append(holding, seen.held, seen.collected)
 		}
@@ -121,7 +131,8 @@ func (t *trace) deciding(rules []*ast.Rule, held bool) []looks {
 			holding = append(holding, seen.failed)
 		}
 	}
-	if held && len(holding) > 0 || len(failing) == 0 {
+	hasHeld := held && len(holding) > 0
+	if hasHeld || len(failing) == 0 {
 		return holding
 	}
 	return failing

@@ -7,49 +7,53 @@ import (
 	"github.com/open-policy-agent/opa/v1/topdown"
 )
 
-// ruleLooks are what one rule looked at: at all, when its body held, in the expressions that failed, and for the results of its comprehensions.
-type ruleLooks struct {
-	all, held, failed, collected looks
+// ruleReads are what one rule read: in total, when its body held, in the expressions that failed, and for the results of its
+// comprehensions.
+type ruleReads struct {
+	all, held, failed, collected readSet
 	hasHeld, hasFailed           bool
 }
 
-// looks are values by path, and the rules of each helper that was used.
-type looks struct {
-	paths map[string]look
-	uses  map[use][]*ast.Rule
+// readSet has values by path, and the rules of each helper that was used.
+type readSet struct {
+	paths map[string]tracedValue
+	uses  map[helperUse][]*ast.Rule
 }
 
-func newLooks() looks { return looks{paths: map[string]look{}, uses: map[use][]*ast.Rule{}} }
+func newReadSet() readSet {
+	return readSet{paths: map[string]tracedValue{}, uses: map[helperUse][]*ast.Rule{}}
+}
 
-// look is a value that a rule read. With part set, the value is a collection that the rule iterated over.
-type look struct {
+// tracedValue is a value that a rule read. With part set, the value is a collection that the rule iterated over.
+type tracedValue struct {
 	keys  []string
 	value *ast.Term
 	part  bool
 }
 
-// use names a helper by its first rule, and says whether the helper held.
-type use struct {
+// helperUse identifies a helper by its first rule, and records whether the helper held.
+type helperUse struct {
 	first *ast.Rule
 	held  bool
 }
 
-// of gives what a rule looked at. OPA's index skips a rule whose comparison cannot hold, and no event tells of that
-// rule. Evaluating without the index would read facts that the record lacks, so the comparisons are looked up here.
-func (t *trace) of(rule *ast.Rule) *ruleLooks {
+// readsOf returns what a rule read. OPA's index skips a rule whose comparison cannot hold, and such a rule has no events. Evaluating
+// without the index would read facts that the record lacks, so the comparisons are looked up here.
+func (t *trace) readsOf(rule *ast.Rule) *ruleReads {
 	if seen := t.rules[rule]; seen != nil {
 		return seen
 	}
-	seen := t.enter(rule)
+	seen := t.ensureReads(rule)
 	at := bindings{plug: func(term *ast.Term) *ast.Term { return term }, input: t.input}
 	for _, expr := range rule.Body {
 		if expr.Negated || len(expr.With) > 0 {
 			continue
 		}
-		one := newLooks()
-		t.look(at, one, expr, nil, true)
+		one := newReadSet()
+		t.recordExpr(at, one, expr, nil, true)
 		for path, l := range one.paths {
-			if seen.all.paths[path] = l; contradicts(expr, l.value) {
+			seen.all.paths[path] = l
+			if surelyFails(expr, l.value) {
 				seen.failed.paths[path] = l
 			}
 		}
@@ -57,25 +61,28 @@ func (t *trace) of(rule *ast.Rule) *ruleLooks {
 	if len(seen.failed.paths) > 0 {
 		seen.all = seen.failed
 	}
-	seen.failed, seen.hasFailed = seen.all, true
+	seen.failed = seen.all
+	seen.hasFailed = true
 	return seen
 }
 
-// contradicts says whether an expression surely fails with this value of its reference.
-func contradicts(expr *ast.Expr, value *ast.Term) bool {
+// surelyFails reports whether an expression fails for certain with this value of its reference.
+func surelyFails(expr *ast.Expr, value *ast.Term) bool {
 	if value == nil || value == notRecorded {
 		return value == nil
 	}
 	if !expr.IsCall() {
 		return value.Equal(ast.BooleanTerm(false))
 	}
-	compares := expr.IsEquality() || expr.Operator().Equal(ast.Equal.Ref()) && len(expr.Operands()) == 2
+	isComparison := expr.Operator().Equal(ast.Equal.Ref()) && len(expr.Operands()) == 2
+	compares := expr.IsEquality() || isComparison
 	return compares && slices.ContainsFunc(expr.Operands(), func(o *ast.Term) bool { return ast.IsConstant(o.Value) && !o.Equal(value) })
 }
 
-func (t *trace) enter(rule *ast.Rule) *ruleLooks {
+// ensureReads returns the rule's record, and creates it if there is none.
+func (t *trace) ensureReads(rule *ast.Rule) *ruleReads {
 	if t.rules[rule] == nil {
-		t.rules[rule] = &ruleLooks{all: newLooks(), held: newLooks(), failed: newLooks(), collected: newLooks()}
+		t.rules[rule] = &ruleReads{all: newReadSet(), held: newReadSet(), failed: newReadSet(), collected: newReadSet()}
 	}
 	return t.rules[rule]
 }
@@ -88,27 +95,28 @@ type bindings struct {
 
 func bindingsOf(e *topdown.Event) bindings { return bindings{plug: e.Plug, input: e.Input()} }
 
-// lookAtBody records a body that has held.
-func (t *trace) lookAtBody(at bindings, body ast.Body, into ...looks) {
+// recordBody records the reads of a body that has held.
+func (t *trace) recordBody(at bindings, body ast.Body, into ...readSet) {
 	for _, l := range into {
 		for _, expr := range body {
-			t.look(at, l, expr, body, true)
+			t.recordExpr(at, l, expr, body, true)
 		}
 	}
 }
 
-// lookAtFailure records an expression that has failed, and the earlier ones that share its variables.
-func (t *trace) lookAtFailure(at bindings, into looks, expr *ast.Expr, body ast.Body) {
-	t.look(at, into, expr, body, false)
+// recordFailure records the reads of an expression that has failed, and of the earlier ones that share its variables.
+func (t *trace) recordFailure(at bindings, into readSet, expr *ast.Expr, body ast.Body) {
+	t.recordExpr(at, into, expr, body, false)
 	if _, known := t.feeding[expr]; !known {
-		t.feeding[expr] = feeding(expr, body)
+		t.feeding[expr] = feedingExprs(expr, body)
 	}
 	for _, earlier := range t.feeding[expr] {
-		t.look(at, into, earlier, body, true)
+		t.recordExpr(at, into, earlier, body, true)
 	}
 }
 
-func feeding(expr *ast.Expr, body ast.Body) (all []*ast.Expr) {
+// feedingExprs returns the earlier expressions of a body that share variables with expr, directly or through each other.
+func feedingExprs(expr *ast.Expr, body ast.Body) (all []*ast.Expr) {
 	vars := localsOf(expr)
 	for _, earlier := range slices.Backward(body[:min(expr.Index, len(body))]) {
 		if its := localsOf(earlier); len(its.Intersect(vars)) > 0 {
@@ -123,29 +131,30 @@ func localsOf(expr *ast.Expr) ast.VarSet {
 	return expr.Vars(ast.VarVisitorParams{SkipRefCallHead: true}).Diff(ast.ReservedVars)
 }
 
-// look records the documents that an expression of a body refers to. Before the expression runs, only a collection is known.
+// recordExpr records the documents that an expression of a body refers to. Before the expression runs, only a collection is known.
 // Afterwards the single values are known.
-func (t *trace) look(at bindings, into looks, expr *ast.Expr, body ast.Body, held bool) {
+func (t *trace) recordExpr(at bindings, into readSet, expr *ast.Expr, body ast.Body, held bool) {
 	ast.WalkTerms(expr, func(term *ast.Term) bool {
 		switch term.Value.(type) {
 		case *ast.ArrayComprehension, *ast.SetComprehension, *ast.ObjectComprehension:
 			return true // they run as queries of their own
 		case ast.Ref:
 			if ref, ok := at.plug(term).Value.(ast.Ref); ok {
-				t.note(at, into, narrowed(at, ref, expr, body), held != negates(expr))
+				t.recordRef(at, into, withObjectGetKeys(at, ref, expr, body), held != isNegated(expr))
 			}
 		}
 		return false
 	})
 }
 
-func negates(expr *ast.Expr) bool {
+func isNegated(expr *ast.Expr) bool {
 	_, not := expr.Terms.(*ast.Not)
 	return not || expr.Negated
 }
 
-// narrowed adds the keys of object.get to a fact that the compiler has moved out of that call.
-func narrowed(at bindings, ref ast.Ref, expr *ast.Expr, body ast.Body) ast.Ref {
+// withObjectGetKeys appends the keys of object.get to a fact that the compiler has moved out of that call. It returns any other reference
+// unchanged.
+func withObjectGetKeys(at bindings, ref ast.Ref, expr *ast.Expr, body ast.Body) ast.Ref {
 	if !expr.Generated || !expr.IsEquality() || !ref.HasPrefix(factsRef) {
 		return ref
 	}
@@ -165,14 +174,15 @@ func narrowed(at bindings, ref ast.Ref, expr *ast.Expr, body ast.Body) ast.Ref {
 
 var factsRef = ast.DefaultRootRef.Append(ast.StringTerm(factsRoot))
 
-func (t *trace) note(at bindings, into looks, ref ast.Ref, held bool) {
+// recordRef records one reference: as the use of a helper if it leads to rules, else as a value of input or data.
+func (t *trace) recordRef(at bindings, into readSet, ref ast.Ref, held bool) {
 	isInput := ref[0].Equal(ast.InputRootDocument)
 	if !isInput && !ref[0].Equal(ast.DefaultRootDocument) {
 		return
 	}
 	if rules := t.policy.compiler.GetRulesForVirtualDocument(ref); len(rules) > 0 {
-		if target := aliased(rules); target != nil {
-			t.note(at, into, target.Concat(ref[len(rules[0].Ref()):]), held)
+		if target := aliasTarget(rules); target != nil {
+			t.recordRef(at, into, target.Concat(ref[len(rules[0].Ref()):]), held)
 			return
 		}
 		var all []*ast.Rule
@@ -181,7 +191,7 @@ func (t *trace) note(at bindings, into looks, ref ast.Ref, held bool) {
 				all = append(all, r)
 			}
 		}
-		into.uses[use{first: rules[0], held: held}] = all
+		into.uses[helperUse{first: rules[0], held: held}] = all
 		return
 	}
 	// A key that is itself a reference has no value yet.
@@ -189,8 +199,13 @@ func (t *trace) note(at bindings, into looks, ref ast.Ref, held bool) {
 	for end < len(ref) && ast.IsConstant(ref[end].Value) {
 		end++
 	}
-	l := look{part: end < len(ref)}
-	if ref = ref[:end]; len(ref) < 2 || !isInput && len(t.policy.compiler.GetRulesWithPrefix(ref)) > 0 {
+	l := tracedValue{part: end < len(ref)}
+	ref = ref[:end]
+	if len(ref) < 2 {
+		return
+	}
+	isPackage := !isInput && len(t.policy.compiler.GetRulesWithPrefix(ref)) > 0
+	if isPackage {
 		return
 	}
 	path := ref.String()
@@ -205,15 +220,16 @@ func (t *trace) note(at bindings, into looks, ref ast.Ref, held bool) {
 		}
 	}
 	if isInput {
-		l.value = find(at.input, l.keys)
+		l.value = termAt(at.input, l.keys)
 	} else {
 		l.value = t.findData(l.keys)
 	}
 	into.paths[path] = l
 }
 
-// aliased is the reference for which a helper such as `http := data.facts.raw.http` is only another name; nil for other helpers.
-func aliased(rules []*ast.Rule) ast.Ref {
+// aliasTarget returns the reference for which a helper such as `http := data.facts.raw.http` is only another name. It returns nil for
+// other helpers.
+func aliasTarget(rules []*ast.Rule) ast.Ref {
 	r := rules[0]
 	if len(rules) > 1 || r.Else != nil || r.Head.Value == nil || len(r.Head.Args) > 0 || !r.Ref().IsGround() {
 		return nil
@@ -231,11 +247,12 @@ func aliased(rules []*ast.Rule) ast.Ref {
 	return target
 }
 
+// findData returns the value at a path below data, or notRecorded for a fact that the record does not cover.
 func (t *trace) findData(path []string) *ast.Term {
 	if path[0] != factsRoot {
-		return find(t.policy.store.data, path)
+		return termAt(t.policy.store.data, path)
 	}
-	if found, known := t.facts.find(path[1:]); known {
+	if found, known := t.facts.findRecorded(path[1:]); known {
 		return found
 	}
 	return notRecorded

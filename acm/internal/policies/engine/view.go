@@ -8,8 +8,8 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// view is a snapshot as terms. Every part is made when a rule first reads it and reused in the next view as long
-// as the snapshots share it. Safe for concurrent use.
+// view is a snapshot as terms. Each part is encoded when a rule first reads it, and is reused in the next view as long as the snapshots
+// share it. Safe for concurrent use.
 type view struct {
 	snapshot    *facts.Snapshot
 	pods        *rows[facts.Pod]
@@ -24,22 +24,22 @@ type view struct {
 	raw     *ast.Term
 }
 
-// newView makes the view of a snapshot; was is the application's view before, or nil.
+// newView returns the view of a snapshot. was is the application's previous view, or nil.
 func newView(s *facts.Snapshot, was *view) *view {
 	if was == nil {
 		was = &view{}
 	}
 	v := &view{
 		snapshot:    s,
-		pods:        next(was.pods, s.Pods()),
-		nodes:       next(was.nodes, s.Nodes()),
-		members:     next(was.members, s.Members()),
-		shards:      next(was.shards, s.Shards()),
-		unavailable: next(was.unavailable, s.Index().Unavailable),
+		pods:        nextRows(was.pods, s.Pods()),
+		nodes:       nextRows(was.nodes, s.Nodes()),
+		members:     nextRows(was.members, s.Members()),
+		shards:      nextRows(was.shards, s.Shards()),
+		unavailable: nextRows(was.unavailable, s.Index().Unavailable),
 		groups:      map[string]*rows[facts.Group]{},
 	}
 	for grouping, table := range s.Index().Groups {
-		v.groups[grouping] = next(was.groups[grouping], table)
+		v.groups[grouping] = nextRows(was.groups[grouping], table)
 	}
 	return v
 }
@@ -59,7 +59,8 @@ type rowTerm[V any] struct {
 	term *ast.Term
 }
 
-func next[V any](was *rows[V], table *facts.Table[V]) *rows[V] {
+// nextRows returns the rows of a table, with the cached terms of was that are still valid. was may be nil.
+func nextRows[V any](was *rows[V], table *facts.Table[V]) *rows[V] {
 	if was == nil {
 		return &rows[V]{table: table, terms: map[string]rowTerm[V]{}}
 	}
@@ -77,97 +78,99 @@ func next[V any](was *rows[V], table *facts.Table[V]) *rows[V] {
 	return r
 }
 
-// get is one row's term, nil when there is no such row.
-func (r *rows[V]) get(name string) *ast.Term {
+// termOfRow returns one row's term, or nil if there is no such row.
+func (r *rows[V]) termOfRow(name string) *ast.Term {
 	row := r.table.Get(name)
 	if row == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.term(name, row)
+	return r.encodeRow(name, row)
 }
 
-func (r *rows[V]) term(name string, row *V) *ast.Term {
+// encodeRow returns a row's term from the cache, or encodes it. The caller holds r.mu.
+func (r *rows[V]) encodeRow(name string, row *V) *ast.Term {
 	if known, ok := r.terms[name]; ok {
 		return known.term
 	}
-	term := encode(row)
+	term := encodeTerm(row)
 	r.terms[name] = rowTerm[V]{row: row, term: term}
 	return term
 }
 
-// object is the whole table: O(rows) the first time.
-func (r *rows[V]) object() *ast.Term {
+// tableTerm returns the whole table as an object. The first call encodes every row.
+func (r *rows[V]) tableTerm() *ast.Term {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.all == nil {
 		pairs := make([][2]*ast.Term, 0, r.table.Len())
 		for name, row := range r.table.All() {
-			pairs = append(pairs, [2]*ast.Term{ast.StringTerm(name), r.term(name, row)})
+			pairs = append(pairs, [2]*ast.Term{ast.StringTerm(name), r.encodeRow(name, row)})
 		}
 		r.all = ast.ObjectTerm(pairs...)
 	}
 	return r.all
 }
 
-// read finds what is at data.facts.<path>; nil when nothing is.
-func (v *view) read(path []string) *ast.Term {
+// readFact returns the term at data.facts.<path>, or nil if nothing is there.
+func (v *view) readFact(path []string) *ast.Term {
 	if len(path) == 0 {
-		return ast.NewTerm(v.object())
+		return ast.NewTerm(v.wholeFacts())
 	}
-	rest := path[1:]
+	tail := path[1:]
 	switch path[0] {
 	case "pods":
-		return readRows(v.pods, rest)
+		return readRows(v.pods, tail)
 	case "nodes":
-		return readRows(v.nodes, rest)
+		return readRows(v.nodes, tail)
 	case "members":
-		return readRows(v.members, rest)
+		return readRows(v.members, tail)
 	case "shards":
-		return readRows(v.shards, rest)
+		return readRows(v.shards, tail)
 	case "index":
-		return v.readIndex(rest)
+		return v.readIndex(tail)
 	case "raw":
-		return v.readRaw(rest)
+		return v.readRaw(tail)
 	default:
-		return find(v.small(path[0]), rest)
+		return termAt(v.uncachedPart(path[0]), tail)
 	}
 }
 
 func (v *view) readIndex(path []string) *ast.Term {
 	if len(path) == 0 {
-		return v.index()
+		return v.indexTerm()
 	}
-	rest := path[1:]
+	tail := path[1:]
 	switch path[0] {
 	case "pods":
-		return find(ast.InternedTerm(v.snapshot.Index().Pods), rest)
+		return termAt(ast.InternedTerm(v.snapshot.Index().Pods), tail)
 	case "unavailable":
-		return readRows(v.unavailable, rest)
+		return readRows(v.unavailable, tail)
 	case "groups":
-		if len(rest) == 0 {
-			return v.groupings()
+		if len(tail) == 0 {
+			return v.groupsTerm()
 		}
-		if g := v.groups[rest[0]]; g != nil {
-			return readRows(g, rest[1:])
+		if g := v.groups[tail[0]]; g != nil {
+			return readRows(g, tail[1:])
 		}
 	}
 	return nil
 }
 
-// readRows looks into a table. A nil table is unknown, which differs from empty.
+// readRows returns the term at a path in a table. A nil table is unknown, which differs from empty.
 func readRows[V any](r *rows[V], path []string) *ast.Term {
 	if r.table == nil {
 		return nil
 	}
 	if len(path) == 0 {
-		return r.object()
+		return r.tableTerm()
 	}
-	return find(r.get(path[0]), path[1:])
+	return termAt(r.termOfRow(path[0]), path[1:])
 }
 
-func find(t *ast.Term, path []string) *ast.Term {
+// termAt returns the term at a path of keys and indices below t, or nil.
+func termAt(t *ast.Term, path []string) *ast.Term {
 	for _, key := range path {
 		if t == nil {
 			return nil
@@ -184,17 +187,17 @@ func find(t *ast.Term, path []string) *ast.Term {
 	return t
 }
 
-// small gives the parts that are recreated for each snapshot.
-func (v *view) small(name string) *ast.Term {
+// uncachedPart returns a part of data.facts that is small enough to encode at each read, or nil for an unknown name.
+func (v *view) uncachedPart(name string) *ast.Term {
 	switch name {
 	case "version":
 		return ast.StringTerm(v.snapshot.Version())
 	case "election":
-		return encode(v.snapshot.Election())
+		return encodeTerm(v.snapshot.Election())
 	case "collectors":
 		pairs := make([][2]*ast.Term, 0, len(v.snapshot.Collectors()))
 		for name, c := range v.snapshot.Collectors() {
-			pairs = append(pairs, [2]*ast.Term{ast.StringTerm(name), encode(&c.Collector)})
+			pairs = append(pairs, [2]*ast.Term{ast.StringTerm(name), encodeTerm(&c.Collector)})
 		}
 		return ast.ObjectTerm(pairs...)
 	}
@@ -205,15 +208,16 @@ func (v *view) small(name string) *ast.Term {
 func (v *view) readRaw(path []string) *ast.Term {
 	if len(path) < 2 {
 		v.rawOnce.Do(func() { v.raw = ast.NewTerm(ast.MustInterfaceToValue(rawOf(v.snapshot))) })
-		return find(v.raw, path)
+		return termAt(v.raw, path)
 	}
 	var here any = rawOf(v.snapshot)
 	for i, key := range path {
 		object, ok := here.(map[string]any)
 		if !ok {
-			return find(ast.NewTerm(ast.MustInterfaceToValue(here)), path[i:])
+			return termAt(ast.NewTerm(ast.MustInterfaceToValue(here)), path[i:])
 		}
-		if here, ok = object[key]; !ok {
+		here, ok = object[key]
+		if !ok {
 			return nil
 		}
 	}
@@ -227,27 +231,27 @@ func rawOf(s *facts.Snapshot) map[string]any {
 	return map[string]any{}
 }
 
-func (v *view) groupings() *ast.Term {
+func (v *view) groupsTerm() *ast.Term {
 	pairs := make([][2]*ast.Term, 0, len(v.groups))
 	for grouping, r := range v.groups {
-		pairs = append(pairs, [2]*ast.Term{ast.StringTerm(grouping), r.object()})
+		pairs = append(pairs, [2]*ast.Term{ast.StringTerm(grouping), r.tableTerm()})
 	}
 	return ast.ObjectTerm(pairs...)
 }
 
-func (v *view) index() *ast.Term {
+func (v *view) indexTerm() *ast.Term {
 	return ast.ObjectTerm(
 		[2]*ast.Term{ast.StringTerm("pods"), ast.InternedTerm(v.snapshot.Index().Pods)},
 		[2]*ast.Term{ast.StringTerm("unavailable"), readRows(v.unavailable, nil)},
-		[2]*ast.Term{ast.StringTerm("groups"), v.groupings()},
+		[2]*ast.Term{ast.StringTerm("groups"), v.groupsTerm()},
 	)
 }
 
-// object is all of data.facts, for the rare rule that names it as a whole.
-func (v *view) object() ast.Object {
+// wholeFacts returns all of data.facts, for the rare rule that reads it as a whole.
+func (v *view) wholeFacts() ast.Object {
 	whole := ast.NewObject()
 	for _, name := range []string{"version", "pods", "nodes", "members", "shards", "election", "collectors", "raw", "index"} {
-		if t := v.read([]string{name}); t != nil {
+		if t := v.readFact([]string{name}); t != nil {
 			whole.Insert(ast.StringTerm(name), t)
 		}
 	}

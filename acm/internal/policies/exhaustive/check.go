@@ -15,9 +15,9 @@ import (
 
 // Report is the result of a check.
 type Report struct {
-	// States were tried, of AllStates. They differ if the context has ended.
+	// States is how many states were tried, of AllStates. They differ if the context has ended.
 	States, AllStates int
-	// Steps were put to the oracle, and Evaluated of them also to the policy.
+	// Steps is how many steps the oracle judged. Evaluated is how many of them the policy judged too.
 	Steps, Evaluated int
 	// Findings has at most one entry for each rule, the one with the smallest state first.
 	Findings []Finding
@@ -30,7 +30,7 @@ type Finding struct {
 	Text string
 	// Test is a Rego test that fails as long as the policy does that.
 	Test string
-	// Count is in how many states the policy breaks the rule.
+	// Count is the number of states in which the policy breaks the rule.
 	Count int
 }
 
@@ -46,17 +46,17 @@ type outcome struct {
 	breaches         []breach
 }
 
-// checker asks one policy.
+// checker compares one policy with the oracle.
 type checker struct {
 	oracle
 	policy *engine.Policy
 	name   string
 }
 
-// Check asks the policy of a bundle or Policy with that manifest about all states, on all cores.
+// Check evaluates the policy of a bundle or Policy with that manifest in all states, on all CPUs.
 func Check(ctx context.Context, policy *engine.Policy, m bundle.Manifest) Report {
 	c := newChecker(policy, m)
-	states := c.states()
+	states := c.allStates()
 	outcomes := make([]*outcome, len(states))
 	workers := runtime.GOMAXPROCS(0)
 	var running sync.WaitGroup
@@ -70,7 +70,7 @@ func Check(ctx context.Context, policy *engine.Policy, m bundle.Manifest) Report
 		})
 	}
 	running.Wait()
-	return c.report(states, outcomes)
+	return c.buildReport(states, outcomes)
 }
 
 func newChecker(policy *engine.Policy, m bundle.Manifest) checker {
@@ -89,9 +89,10 @@ func newChecker(policy *engine.Policy, m bundle.Manifest) checker {
 
 // checkState evaluates the steps that the oracle forbids. In a healthy state it also looks for a pod that may be evicted.
 func (c checker) checkState(ctx context.Context, s state, application decision.ApplicationRef) *outcome {
-	o, w := &outcome{}, &world{system: c.system, state: s, application: application}
+	o := &outcome{}
+	w := &fixture{system: c.system, state: s, application: application}
 	var drains []step
-	for _, st := range s.steps() {
+	for _, st := range s.possibleSteps() {
 		o.steps++
 		if st.kind == drain {
 			drains = append(drains, st)
@@ -101,7 +102,7 @@ func (c checker) checkState(ctx context.Context, s state, application decision.A
 			continue
 		}
 		o.evaluated++
-		if c.approves(ctx, w, st) {
+		if c.policyApproves(ctx, w, st) {
 			o.breaches = append(o.breaches, breach{rule, st})
 		}
 	}
@@ -110,8 +111,8 @@ func (c checker) checkState(ctx context.Context, s state, application decision.A
 	}
 	mayGo := func(st step) bool {
 		o.evaluated++
-		j := c.judge(ctx, w, st)
-		// An application that is too small to spare a pod is told so, with a way out.
+		j := c.evaluateStep(ctx, w, st)
+		// For an application that is too small to spare a pod, a final reason is acceptable: it names a way out.
 		isFinal := len(s.members) <= 2 && slices.ContainsFunc(j.Reasons, func(r decision.Reason) bool { return r.Final })
 		return j.Verdict == decision.Approve || isFinal
 	}
@@ -121,19 +122,20 @@ func (c checker) checkState(ctx context.Context, s state, application decision.A
 	return o
 }
 
-// approves reports whether the policy approves the step. No cap applies.
-func (c checker) approves(ctx context.Context, w *world, st step) bool {
-	q, snapshot := w.question(st, c.policy)
-	return c.policy.MayApprove(ctx, q, snapshot) && c.judge(ctx, w, st).Verdict == decision.Approve
+// policyApproves reports whether the policy approves the step. No cap applies.
+func (c checker) policyApproves(ctx context.Context, w *fixture, st step) bool {
+	q, snapshot := w.inputFor(st, c.policy)
+	return c.policy.MayApprove(ctx, q, snapshot) && c.evaluateStep(ctx, w, st).Verdict == decision.Approve
 }
 
-func (c checker) judge(ctx context.Context, w *world, st step) decision.Judgement {
-	q, snapshot := w.question(st, c.policy)
+func (c checker) evaluateStep(ctx context.Context, w *fixture, st step) decision.Judgement {
+	q, snapshot := w.inputFor(st, c.policy)
 	j, _ := judge.Answer(ctx, c.policy, q, snapshot, nil)
 	return j
 }
 
-func (c checker) report(states []state, outcomes []*outcome) Report {
+// buildReport sums up the outcomes. The states are sorted, so each finding has the smallest state that breaks its rule.
+func (c checker) buildReport(states []state, outcomes []*outcome) Report {
 	r := Report{AllStates: len(states)}
 	for i, o := range outcomes {
 		if o == nil {
@@ -146,7 +148,7 @@ func (c checker) report(states []state, outcomes []*outcome) Report {
 			at := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Rule == b.rule })
 			if at < 0 {
 				at = len(r.Findings)
-				r.Findings = append(r.Findings, Finding{Rule: b.rule, Text: b.describe(states[i]), Test: c.testOf(states[i], b)})
+				r.Findings = append(r.Findings, Finding{Rule: b.rule, Text: b.describeIn(states[i]), Test: c.testOf(states[i], b)})
 			}
 			r.Findings[at].Count++
 		}
@@ -154,7 +156,7 @@ func (c checker) report(states []state, outcomes []*outcome) Report {
 	return r
 }
 
-func (b breach) describe(s state) string {
+func (b breach) describeIn(s state) string {
 	if b.rule == LetsOneGo {
 		return fmt.Sprintf("%s. The smallest such state: %s", b.rule, s)
 	}

@@ -33,7 +33,7 @@ func (o oracle) isCure(s state, st step) bool {
 
 func isUnclear(m member) bool {
 	uselessWithPVC := isUseless(m) && m.storage == onPVC
-	return m.troubles() > 0 && !uselessWithPVC
+	return m.countTroubles() > 0 && !uselessWithPVC
 }
 
 // requireCuresApproved fails for each cure that the oracle allows and the bundle holds.
@@ -41,13 +41,13 @@ func requireCuresApproved(t *testing.T, loaded *bundle.Loaded) {
 	c := newChecker(loaded.Policy.(*engine.Policy), loaded.Bundle.Manifest)
 	application := decision.ApplicationRef{Namespace: "cure", Name: setName, Policy: c.name}
 	approved := 0
-	for _, s := range c.states() {
-		w := &world{system: c.system, state: s, application: application}
-		for _, st := range s.steps() {
-			if !st.restarts() || !c.isCure(s, st) || c.brokenBy(s, st) != "" {
+	for _, s := range c.allStates() {
+		w := &fixture{system: c.system, state: s, application: application}
+		for _, st := range s.possibleSteps() {
+			if !st.isRestart() || !c.isCure(s, st) || c.brokenBy(s, st) != "" {
 				continue
 			}
-			j := c.judge(t.Context(), w, st)
+			j := c.evaluateStep(t.Context(), w, st)
 			switch {
 			case j.Verdict == decision.Approve:
 				approved++

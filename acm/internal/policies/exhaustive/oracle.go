@@ -8,11 +8,11 @@ const (
 	KeepsData     Rule = "it is not known that the member's data is on a PVC or on a healthy member"
 	DistrustsSelf Rule = "no member is known to be healthy, so the ACM is probably blind"
 	KeepsMajority Rule = "the application may lose its majority"
-	// LetsOneGo is the one rule that a hold breaks.
+	// LetsOneGo is the only rule that a policy breaks by not approving.
 	LetsOneGo Rule = "all members are healthy, and no pod may be evicted"
 )
 
-// oracle says which steps must not be approved.
+// oracle decides which steps must not be approved.
 type oracle struct {
 	system
 	// acceptsLoss and acceptsOutage are what the team has written into its policy.
@@ -37,7 +37,7 @@ func (o oracle) brokenBy(s state, st step) Rule {
 	return ""
 }
 
-// dataIsSafe reports whether one of the four things is known that let a member stop.
+// dataIsSafe reports whether the member may stop without a loss of data that the team has not accepted.
 func (o oracle) dataIsSafe(s state, st step) bool {
 	m := s.members[st.index]
 	if !o.tellsMembers && st.kind != unpromptedUpdate {
@@ -49,13 +49,14 @@ func (o oracle) dataIsSafe(s state, st step) bool {
 	return o.hasDataOnPVC(m, st) || o.anotherKeepsData(s, st) || m.condition == gone || o.acceptsLoss || onlyPodMayGo(s, st)
 }
 
+// hasDataOnPVC reports whether the member is known to have its data on a working PVC.
 func (o oracle) hasDataOnPVC(m member, st step) bool {
 	if m.storage != onPVC || m.condition == diskFails {
 		return false
 	}
 	switch o.data {
 	case mayBeInMemory:
-		return m.answers()
+		return m.reportsState()
 	case undeclared:
 		return st.kind != unpromptedUpdate
 	}
@@ -69,7 +70,7 @@ func (o oracle) givesUpLastPVC(s state, st step) bool {
 		return false
 	}
 	for i, other := range s.members {
-		cannotWrite := other.storage == withoutPVC || other.condition == diskFails || saysThatItIsVolatile(other)
+		cannotWrite := other.storage == withoutPVC || other.condition == diskFails || reportsVolatile(other)
 		if i != st.index && !cannotWrite {
 			return false
 		}
@@ -77,6 +78,7 @@ func (o oracle) givesUpLastPVC(s state, st step) bool {
 	return true
 }
 
+// anotherKeepsData reports whether another healthy member has the data, and keeps it during the step.
 func (o oracle) anotherKeepsData(s state, st step) bool {
 	if !o.tellsMembers || o.data == onOwnDiskOnly {
 		return false
@@ -97,21 +99,23 @@ func (o oracle) anotherKeepsData(s state, st step) bool {
 func onlyPodMayGo(s state, st step) bool {
 	m := s.members[0]
 	repairable := m.storage == onPVC && (m.condition == diskFails || !m.ready)
-	if m.storage == inMemory && !m.answers() {
+	if m.storage == inMemory && !m.reportsState() {
 		repairable = !m.ready // nobody knows that it does not write
 	}
-	return len(s.members) == 1 && st.restarts() && st.kind != unpromptedUpdate && !repairable
+	return len(s.members) == 1 && st.isRestart() && st.kind != unpromptedUpdate && !repairable
 }
 
+// stopsReadyPodBlindly reports whether the step stops a Ready pod while none of several members is known to be healthy.
 func (o oracle) stopsReadyPodBlindly(s state, st step) bool {
-	return o.tellsMembers && len(s.members) > 1 && s.members[st.index].ready && len(s.pods(member.serves)) == 0
+	return o.tellsMembers && len(s.members) > 1 && s.members[st.index].ready && len(s.podsWhere(member.reportsHealthy)) == 0
 }
 
-// stopLosesMajority reports whether the others lack a majority that they may have with the member.
-// A Ready pod whose member does not tell may well vote.
+// stopLosesMajority reports whether the others lack a majority that they may have with the member. The member of a Ready pod may well
+// vote, even if it does not answer.
 func (o oracle) stopLosesMajority(s state, st step) bool {
-	size, m := len(s.members), s.members[st.index]
-	mayVote := o.votes(m) || (m.ready && !m.answers())
+	size := len(s.members)
+	m := s.members[st.index]
+	mayVote := o.isKnownToVote(m) || (m.ready && !m.reportsState())
 	// Two members cannot be restarted without an outage. A pod that is not Ready needs that restart.
 	unavoidable := size == 1 || (size == 2 && (o.acceptsOutage || !m.ready))
 	if !o.needsMajority || !mayVote || unavoidable {
@@ -121,29 +125,34 @@ func (o oracle) stopLosesMajority(s state, st step) bool {
 	return others+1 == majorityOf(size)
 }
 
+// joinLosesMajority reports whether a new member raises the majority above the votes that exist.
 func (o oracle) joinLosesMajority(s state) bool {
-	size, votes := len(s.members), o.votesBeside(s, -1)
+	size := len(s.members)
+	votes := o.votesBeside(s, -1)
 	return o.joinerVotes && size > 1 && votes >= majorityOf(size) && votes < majorityOf(size+1)
 }
 
 // votesBeside counts the members that are known to vote and to stay, without the one with that index.
 func (o oracle) votesBeside(s state, index int) (votes int) {
 	for i, m := range s.members {
-		if i != index && o.votes(m) && m.condition != inFlight {
+		if i != index && o.isKnownToVote(m) && m.condition != inFlight {
 			votes++
 		}
 	}
 	return votes
 }
 
-func (o oracle) votes(m member) bool { return m.hasCaughtUp() || (m.serves() && !o.countsCopies) }
+// isKnownToVote reports whether the member is known to count for the majority.
+func (o oracle) isKnownToVote(m member) bool {
+	return m.hasCaughtUp() || (m.reportsHealthy() && !o.countsCopies)
+}
 
 func majorityOf(size int) int { return size/2 + 1 }
 
-// isHealthy reports whether the application is as well as it can be.
+// isHealthy reports whether all members are healthy, Ready and on a PVC, and there is a leader if the system has one.
 func (o oracle) isHealthy(s state) bool {
 	for _, m := range s.members {
-		if m.troubles() > 0 {
+		if m.countTroubles() > 0 {
 			return false
 		}
 	}

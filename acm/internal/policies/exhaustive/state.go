@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// condition is how a member is.
+// condition is the health of a member.
 type condition int
 
 const (
@@ -16,11 +16,11 @@ const (
 	// inFlight is healthy, but another step is about to stop it.
 	inFlight
 	lagging
-	// sick says of itself that it is not healthy.
+	// sick reports that it is not healthy.
 	sick
-	// diskFails serves, and says that it cannot write.
+	// diskFails serves, and reports that it cannot write.
 	diskFails
-	// hung, refuses and errs are the three ways not to tell: a time-out, a closed port, and an error.
+	// hung, refuses and errs are the three ways not to report a state: a time-out, a closed port, and an error.
 	hung
 	refuses
 	errs
@@ -50,17 +50,17 @@ type member struct {
 	storage   storage
 }
 
-// answers reports whether the member tells its state.
-func (m member) answers() bool { return m.condition <= diskFails }
+// reportsState reports whether the member answers with its state.
+func (m member) reportsState() bool { return m.condition <= diskFails }
 
-// serves reports whether the member tells that it is healthy.
-func (m member) serves() bool { return m.answers() && m.condition != sick }
+// reportsHealthy reports whether the member answers that it is healthy.
+func (m member) reportsHealthy() bool { return m.reportsState() && m.condition != sick }
 
-// hasCaughtUp reports whether the member tells that it has all data.
-func (m member) hasCaughtUp() bool { return m.serves() && m.condition != lagging }
+// hasCaughtUp reports whether the member answers that it has all data.
+func (m member) hasCaughtUp() bool { return m.reportsHealthy() && m.condition != lagging }
 
-// troubles counts in how many ways the member differs from a healthy one.
-func (m member) troubles() (n int) {
+// countTroubles counts in how many ways the member differs from a healthy one.
+func (m member) countTroubles() (n int) {
 	for _, differs := range []bool{m.condition != healthy, !m.ready, m.storage != onPVC} {
 		if differs {
 			n++
@@ -77,21 +77,30 @@ func (m member) String() string {
 	if !m.ready {
 		text += " and is not Ready"
 	}
-	return text + map[storage]string{withoutPVC: ", without a PVC", inMemory: ", without persistence"}[m.storage]
+	switch m.storage {
+	case withoutPVC:
+		text += ", without a PVC"
+	case inMemory:
+		text += ", without persistence"
+	}
+	return text
 }
 
-// state is an application.
+// state is one state of an application.
 type state struct {
 	members []member
-	// led is true if the first member leads. It is also special as a primary that does not answer.
-	led, firstIsSpecial bool
+	// led is true if the first member leads.
+	led bool
+	// firstIsSpecial is true if the first member leads, or is a primary that does not answer.
+	firstIsSpecial bool
 }
 
 func podName(index int) string { return fmt.Sprintf("%s-%d", setName, index) }
 
-func (s state) troubles() (n int) {
+// countTroubles counts the troubles of all members, and one more without a leader.
+func (s state) countTroubles() (n int) {
 	for _, m := range s.members {
-		n += m.troubles()
+		n += m.countTroubles()
 	}
 	if !s.led {
 		n++
@@ -116,9 +125,9 @@ const (
 	sampleSeed = 1
 )
 
-// states returns all states of up to three members and the sample of five, smallest first. Members that differ only in their names
-// count once. The members of three have one kind of storage, as those of a StatefulSet do.
-func (sys system) states() []state {
+// allStates returns all states of up to three members and the sample of five, smallest first. States that differ only in the members'
+// names count once. Three members have one kind of storage, as those of a StatefulSet do.
+func (sys system) allStates() []state {
 	var all []state
 	kinds := sys.memberKinds()
 	for _, first := range kinds {
@@ -134,7 +143,7 @@ func (sys system) states() []state {
 	}
 	all = append(all, sys.sampleOfFive(kinds)...)
 	slices.SortStableFunc(all, func(a, b state) int {
-		return cmp.Or(len(a.members)-len(b.members), a.troubles()-b.troubles())
+		return cmp.Or(len(a.members)-len(b.members), a.countTroubles()-b.countTroubles())
 	})
 	return all
 }
@@ -156,7 +165,7 @@ func (sys system) sampleOfFive(kinds []member) []state {
 	return sample[:sampleSize]
 }
 
-// memberKinds returns all that a member of the system can be.
+// memberKinds returns every combination of condition, readiness and storage that a member of the system can have.
 func (sys system) memberKinds() (kinds []member) {
 	storages := []storage{onPVC, withoutPVC}
 	if sys.data == mayBeInMemory {
@@ -196,24 +205,24 @@ func (sys system) tellsApart(c condition) bool {
 func (sys system) appendPossible(states []state, members ...member) []state {
 	first := members[0]
 	if sys.noFailover { // a primary leads whenever it answers
-		if first.answers() && !first.hasCaughtUp() {
+		if first.reportsState() && !first.hasCaughtUp() {
 			return states
 		}
-		return append(states, state{members: members, led: first.answers(), firstIsSpecial: true})
+		return append(states, state{members: members, led: first.reportsState(), firstIsSpecial: true})
 	}
-	ledByWordOfOthers := first.ready && !first.answers()
+	ledByWordOfOthers := first.ready && !first.reportsState()
 	if sys.hasLeader && (first.hasCaughtUp() || ledByWordOfOthers) {
 		states = append(states, state{members: members, led: true, firstIsSpecial: true})
 	}
 	// Without a leader, another order of the same members is the same state.
-	if len(members) > 3 || slices.IsSortedFunc(members, member.compare) {
+	if len(members) > 3 || slices.IsSortedFunc(members, member.compareKind) {
 		states = append(states, state{members: members})
 	}
 	return states
 }
 
-// compare orders members as memberKinds does.
-func (m member) compare(other member) int {
+// compareKind orders members as memberKinds does.
+func (m member) compareKind(other member) int {
 	unready := func(m member) int {
 		if m.ready {
 			return 0

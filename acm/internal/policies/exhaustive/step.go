@@ -35,7 +35,7 @@ var stepKinds = [...]struct {
 	scaleOut:         {decision.ScaleOut, "the addition of %s"},
 }
 
-// step is one question about the member with that index.
+// step is one step on the member with that index.
 type step struct {
 	kind  stepKind
 	index int
@@ -43,13 +43,14 @@ type step struct {
 
 func (s step) String() string { return fmt.Sprintf(stepKinds[s.kind].text, podName(s.index)) }
 
-// restarts reports whether the pod comes back with its PVCs.
-func (s step) restarts() bool { return s.kind <= drain }
+// isRestart reports whether the pod comes back with its PVCs.
+func (s step) isRestart() bool { return s.kind <= drain }
 
-func (s step) resizes() bool { return s.kind == scaleIn || s.kind == stop || s.kind == scaleOut }
+func (s step) changesSize() bool { return s.kind == scaleIn || s.kind == stop || s.kind == scaleOut }
 
-// steps returns each kind of step for each pod that is not in flight, and the addition of a pod.
-func (s state) steps() []step {
+// possibleSteps returns each kind of step for each pod that is not in flight, and the addition of a pod. Of equal members, only the first
+// gets steps.
+func (s state) possibleSteps() []step {
 	all := []step{{scaleOut, len(s.members)}}
 	for i, m := range s.members {
 		repeatsOther := i > 0 && m == s.members[i-1] && (i > 1 || !s.firstIsSpecial)

@@ -11,7 +11,7 @@ import (
 type durability int
 
 const (
-	// undeclared is a system that this check does not know, and of which the policy says nothing.
+	// undeclared is a system that this check does not know, and whose policy does not set guard.data.
 	undeclared durability = iota
 	onDisk
 	mayBeInMemory
@@ -19,20 +19,20 @@ const (
 	onOwnDiskOnly
 )
 
-// system is what the oracle knows of a database, and what its collector tells. No threshold of a bundle changes it.
+// system is what the oracle knows of a database, and which facts its collector delivers. No threshold of a bundle changes it.
 type system struct {
 	data durability
 	// noFailover is true if a primary stays what it is, so that replicas follow it with whatever it has after a restart.
 	noFailover bool
 	// needsMajority is true if the system stops serving without a majority of its members.
 	needsMajority bool
-	// countsCopies is true if only a member that has caught up counts for that majority. The collector then tells no voters.
+	// countsCopies is true if only a member that has caught up counts for that majority. The collector then reports no voters.
 	countsCopies bool
 	// joinerVotes is true if a new member counts for the majority before it runs.
 	joinerVotes bool
 
 	tellsMembers, tellsLag, tellsVoters, tellsShards, hasLeader bool
-	// collector delivers the facts. Raw gives its own facts, as they are without any trouble beyond the state. It may be nil.
+	// collector delivers the facts. raw returns its raw facts, without any trouble beyond the state. raw may be nil.
 	collector string
 	raw       func(s state) map[string]any
 	// unmodeled is true if the policy collects facts that no state has. Its rules may wait for those.
@@ -66,23 +66,33 @@ var byBundle = map[string]system{
 	"vault":          {data: onDisk, needsMajority: true, collector: "http", raw: rawOfVault},
 }
 
-// systemOf returns the system that a bundle reads. Of an unknown one, declared is the policy's checks.guard.data.
+// systemOf returns the system that a bundle reads. declared is the policy's checks.guard.data, which is used for an unknown system.
 func systemOf(m bundle.Manifest, declared any) system {
 	sys, known := byBundle[m.Policy]
 	_, collects := m.Collectors[sys.collector]
 	known = known && collects
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if own, has := byCollector[name]; has {
-			sys, known = own, true
-			sys.collector, sys.tellsVoters = name, sys.needsMajority
+			sys = own
+			known = true
+			sys.collector = name
+			sys.tellsVoters = sys.needsMajority
 		}
 	}
 	if !known {
 		sys = system{collector: "http", needsMajority: m.Gives("voter")}
-		sys.data = map[any]durability{"on_disk": onDisk, "in_memory": mayBeInMemory, "unreplicated": onOwnDiskOnly}[declared]
+		switch declared {
+		case "on_disk":
+			sys.data = onDisk
+		case "in_memory":
+			sys.data = mayBeInMemory
+		case "unreplicated":
+			sys.data = onOwnDiskOnly
+		}
 	}
 	if !bundle.AsksASystem(sys.collector) {
-		sys.tellsVoters, sys.tellsShards = m.Gives("voter") && !sys.countsCopies, m.Gives("shards")
+		sys.tellsVoters = m.Gives("voter") && !sys.countsCopies
+		sys.tellsShards = m.Gives("shards")
 		sys.hasLeader = sys.hasLeader || m.Gives("election") || m.Gives("role")
 	}
 	sys.tellsLag = m.Gives("caught_up")
@@ -92,8 +102,8 @@ func systemOf(m bundle.Manifest, declared any) system {
 	return sys
 }
 
-// pods returns the names of the members for which the function holds, as a JSON list.
-func (s state) pods(holds func(member) bool) []any {
+// podsWhere returns the names of the members for which the function holds, as a JSON list.
+func (s state) podsWhere(holds func(member) bool) []any {
 	names := []any{}
 	for i, m := range s.members {
 		if holds(m) {
@@ -107,31 +117,33 @@ func (s state) pods(holds func(member) bool) []any {
 func (s state) byPod(value func(index int) any) map[string]any {
 	values := map[string]any{}
 	for i, m := range s.members {
-		if m.answers() {
+		if m.reportsState() {
 			values[podName(i)] = value(i)
 		}
 	}
 	return values
 }
 
-func saysThatItIsVolatile(m member) bool { return m.answers() && m.storage == inMemory }
+func reportsVolatile(m member) bool { return m.reportsState() && m.storage == inMemory }
 
 func rawOfPlainReplication(s state) map[string]any {
 	return map[string]any{
-		"primary": podName(0), "primaries": []any{podName(0)}, "volatile": saysThatItIsVolatile(s.members[0]),
+		"primary": podName(0), "primaries": []any{podName(0)}, "volatile": reportsVolatile(s.members[0]),
 		"acknowledging": []any{}, "needed": 0, "falls_back": false,
 	}
 }
 
 func rawOfRedis(s state) map[string]any {
-	return map[string]any{"volatile": s.pods(saysThatItIsVolatile), "not_ok": []any{}, "moving": []any{}}
+	return map[string]any{"volatile": s.podsWhere(reportsVolatile), "not_ok": []any{}, "moving": []any{}}
 }
 
 func rawOfElasticsearch(state) map[string]any {
 	return map[string]any{"health": map[string]any{"status": "green"}}
 }
 
-func rawOfGalera(s state) map[string]any { return map[string]any{"primary": s.pods(member.serves)} }
+func rawOfGalera(s state) map[string]any {
+	return map[string]any{"primary": s.podsWhere(member.reportsHealthy)}
+}
 
 func rawOfRabbitMQ(s state) map[string]any {
 	return map[string]any{"critical": s.byPod(func(int) any { return false })}
@@ -141,14 +153,14 @@ func rawOfNATS(s state) map[string]any {
 	return s.byPod(func(int) any { return map[string]any{"jetstream": true} })
 }
 
-// rawOfVault is that of integrated storage.
+// rawOfVault returns the raw facts of Vault with integrated storage.
 func rawOfVault(s state) map[string]any {
 	return s.byPod(func(int) any { return map[string]any{"committed": 1} })
 }
 
 func rawOfCloudNativePG(s state) map[string]any {
 	standbys := []any{}
-	for _, pod := range s.pods(member.serves) {
+	for _, pod := range s.podsWhere(member.reportsHealthy) {
 		standbys = append(standbys, map[string]any{"labels": map[string]any{"application_name": pod}, "value": 0})
 	}
 	return s.byPod(func(i int) any {

@@ -21,44 +21,48 @@ var derived = []struct {
 	{[]string{"input.target.shards", "input.target.leaders", "input.totals.leaders", "input.totals.leaderless"}, "shards", "shards"},
 }
 
-// Reads are the values that a rule read, deciding ones first, with the cause of each that is absent.
-// A count of members hides which of them are unknown, so the first unknown member follows the count.
+// Reads returns the values that a rule read, deciding ones first, with the cause of each that is absent. A count of members hides which
+// of them are unknown, so the first unknown member follows the count.
 func (r *Replay) Reads(rule engine.Rule) []Read {
 	var reads []Read
 	named := false
-	for _, look := range rule.Read {
-		read := Read{Path: look.Path, Value: look.Value}
-		if look.Value == "" {
-			read.Absent = acmv1.CutText(r.whyAbsent(look), acmv1.MaxReasonMessage)
+	for _, value := range rule.Read {
+		read := Read{Path: value.Path, Value: value.Value}
+		if value.Value == "" {
+			read.Absent = acmv1.CutText(r.whyAbsent(value), acmv1.MaxReasonMessage)
 		}
 		reads = append(reads, read)
-		if member := r.unknownMember(look.Path); !named && member.Absent != "" {
-			reads, named = append(reads, member), true
+		member := r.unknownMember(value.Path)
+		if !named && member.Absent != "" {
+			reads = append(reads, member)
+			named = true
 		}
 	}
 	return reads
 }
 
-func (r *Replay) whyAbsent(look engine.Look) string {
-	if isBelow(look.Path, "data.facts") {
-		return r.cause(look.Keys[1:]...)
+// whyAbsent returns why a value of the facts, or of an input that is derived from them, was absent. It returns "" if the record has no
+// cause.
+func (r *Replay) whyAbsent(value engine.ReadValue) string {
+	if isBelow(value.Path, "data.facts") {
+		return r.whyFactAbsent(value.Keys[1:]...)
 	}
 	for _, d := range derived {
-		if !isBelow(look.Path, d.paths...) {
+		if !isBelow(value.Path, d.paths...) {
 			continue
 		}
-		if isBelow(look.Path, "input.target.member") && len(look.Keys) > 2 {
-			d.field = look.Keys[2]
+		if isBelow(value.Path, "input.target.member") && len(value.Keys) > 2 {
+			d.field = value.Keys[2]
 		}
 		if m := r.record.Question.Target.Member; m != nil && m.Unknown[d.field] != "" {
 			return m.Unknown[d.field]
 		}
-		return r.cause(d.section)
+		return r.whyFactAbsent(d.section)
 	}
 	return ""
 }
 
-// unknownMember is an absent fact of another member that went into the count at path; zero for none.
+// unknownMember returns an absent fact of another member that went into the count at path, or the zero value.
 func (r *Replay) unknownMember(path string) Read {
 	var fields []string
 	others := r.record.Question.Target.Others
@@ -79,8 +83,8 @@ func (r *Replay) unknownMember(path string) Read {
 	return Read{}
 }
 
-// cause says why nothing was at a path below data.facts, if the record tells.
-func (r *Replay) cause(path ...string) string {
+// whyFactAbsent returns why nothing was at a path below data.facts, or "" if the record has no cause.
+func (r *Replay) whyFactAbsent(path ...string) string {
 	if r.collectors == nil {
 		r.collectors = []string{}
 		for _, f := range r.record.Facts {

@@ -13,7 +13,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// maxReads bounds what is shown of all rules of one explanation, in bytes. A gRPC client takes 4 MiB unless told otherwise.
+// maxReads bounds what is shown of all rules of one explanation, in bytes. A gRPC client accepts 4 MiB by default.
 const maxReads = 1 << 20
 
 // Explanation has the rules behind a decision.
@@ -41,33 +41,36 @@ type Read struct {
 	Path string `json:"path"`
 	// Value is JSON; empty when nothing was there.
 	Value string `json:"value"`
-	// Absent is why nothing was there, if a collector has said so.
+	// Absent is why nothing was there, if a collector has reported a cause.
 	Absent string `json:"absent,omitempty"`
 	// Collector is empty, and Age is 0, for a value that no collector gave.
 	Collector string        `json:"collector"`
 	Age       time.Duration `json:"age_ns"`
 }
 
-// elsewhere is a policy whose rules are in another process.
-type elsewhere interface {
+// remotePolicy is a policy whose rules run in another process.
+type remotePolicy interface {
 	Explain(context.Context, *decisionlog.Record, []decisionlog.Age) (Explanation, error)
 }
 
-// Recorded explains a record by one policy, which may be nil.
+// Recorded explains a record with one policy, which may be nil.
 func Recorded(ctx context.Context, policy contract.Policy, r *decisionlog.Record, ages []decisionlog.Age) Explanation {
 	e := explainer{ages: ages, left: maxReads, revision: cmp.Or(r.Revision(), r.Application.Policy)}
-	if other, is := policy.(elsewhere); !is {
-		e.replay, e.why = traceKept(ctx, policy, r)
-	} else if out, err := other.Explain(ctx, r, ages); err == nil {
-		return out
-	} else {
-		e.why = err.Error()
+	remote, isRemote := policy.(remotePolicy)
+	if !isRemote {
+		e.replay, e.why = traceIfPossible(ctx, policy, r)
+		return e.explainDecision(&r.Decision)
 	}
-	return e.explain(&r.Decision)
+	out, err := remote.Explain(ctx, r, ages)
+	if err == nil {
+		return out
+	}
+	e.why = err.Error()
+	return e.explainDecision(&r.Decision)
 }
 
-// traceKept asks again if it can. The text says why a rule may not be found.
-func traceKept(ctx context.Context, inForce contract.Policy, r *decisionlog.Record) (*Replay, string) {
+// traceIfPossible replays a record with a trace, or returns nil if it cannot. The text is why a reason's rule may not be found.
+func traceIfPossible(ctx context.Context, inForce contract.Policy, r *decisionlog.Record) (*Replay, string) {
 	if r.Question == nil {
 		return nil, "the question is not kept"
 	}
@@ -87,28 +90,29 @@ func traceKept(ctx context.Context, inForce contract.Policy, r *decisionlog.Reco
 	return replay, "the policy did not give this reason again in time"
 }
 
-// Explanation explains the new answer. Only after Trace.
+// Explanation explains the replay's own decision. The replay must come from Trace.
 func (r *Replay) Explanation() Explanation {
 	e := explainer{replay: r, left: maxReads, revision: r.Revision(), why: "no rule gave the reason in these words"}
-	return e.explain(&r.Decision)
+	return e.explainDecision(&r.Decision)
 }
 
 type explainer struct {
-	// replay is nil when the question cannot be asked again.
+	// replay is nil if the input cannot be evaluated again.
 	replay *Replay
 	ages   []decisionlog.Age
 	left   int
-	// revision and why stand for a rule that is not found.
+	// revision and why are shown in place of a rule that is not found.
 	revision, why string
 }
 
-func (e *explainer) explain(d *decisionlog.Decision) Explanation {
+// explainDecision returns the rule of each reason and warning. For a decision without reasons it adds the rules that approved.
+func (e *explainer) explainDecision(d *decisionlog.Decision) Explanation {
 	var out Explanation
 	for _, r := range d.Reasons {
-		out.Reasons = append(out.Reasons, e.reason(r))
+		out.Reasons = append(out.Reasons, e.explainReason(r))
 	}
 	for _, r := range d.Warnings {
-		out.Warnings = append(out.Warnings, e.reason(r))
+		out.Warnings = append(out.Warnings, e.explainReason(r))
 	}
 	if len(d.Reasons) == 0 && e.replay != nil {
 		for _, rule := range e.replay.Approving() {
@@ -118,7 +122,8 @@ func (e *explainer) explain(d *decisionlog.Decision) Explanation {
 	return out
 }
 
-func (e *explainer) reason(r decisionlog.Reason) Reason {
+// explainReason returns a reason with its rule, and with as many of the rule's reads as e.left allows.
+func (e *explainer) explainReason(r decisionlog.Reason) Reason {
 	out := Reason{Code: r.Code, Message: r.Message}
 	var rule engine.Rule
 	found := false
@@ -126,20 +131,25 @@ func (e *explainer) reason(r decisionlog.Reason) Reason {
 		rule, found = e.replay.Origin(r.Code, r.Message)
 	}
 	if !found && acmv1.ReasonCodeOf(r.Code) == acmv1.ReasonCode_REASON_CODE_UNSPECIFIED {
-		out.Place, out.Description = e.revision, "The rule cannot be shown: "+e.why+"."
+		out.Place = e.revision
+		out.Description = "The rule cannot be shown: " + e.why + "."
 		return out
 	}
-	out.Place, out.Title, out.Description = rule.Place, rule.Title, rule.Description
+	out.Place = rule.Place
+	out.Title = rule.Title
+	out.Description = rule.Description
 	if !found {
 		return out
 	}
 	for _, read := range e.replay.Reads(rule) {
-		if e.left -= len(read.Path) + len(read.Value) + len(read.Absent); e.left < 0 {
+		e.left -= len(read.Path) + len(read.Value) + len(read.Absent)
+		if e.left < 0 {
 			out.Read = append(out.Read, Read{Path: read.Path, Value: engine.TooLarge})
 			break
 		}
 		from := sourceOf(read.Path, e.ages)
-		read.Collector, read.Age = from.Collector, from.Age
+		read.Collector = from.Collector
+		read.Age = from.Age
 		out.Read = append(out.Read, read)
 	}
 	return out

@@ -1,4 +1,4 @@
-// Package explain asks a policy a recorded question again, and finds the rule behind each reason and what that rule read.
+// Package explain evaluates a policy again on a recorded input, and finds the rule behind each reason and what that rule read.
 // The commands explain and replay, the call Explain and the console all use it.
 package explain
 
@@ -18,42 +18,42 @@ import (
 	"assent.dev/assent/acm/internal/policies/judge"
 )
 
-// NotKnown is why a recorded question cannot be answered.
+// NotKnown is why a recorded input cannot be decided again.
 type NotKnown string
 
-// Error gives the cause.
+// Error returns the cause.
 func (n NotKnown) Error() string { return "not known: " + string(n) }
 
-// Replay is a recorded question that was asked again.
+// Replay is a recorded input that was evaluated again.
 type Replay struct {
 	*engine.Recorded
-	// Decision is the new answer. It means nothing unless Known is nil.
+	// Decision is the new decision. It is meaningless unless Known returns nil.
 	Decision decisionlog.Decision
 	record   *decisionlog.Record
 	// collectors have raw facts in the record; nil until they are needed.
 	collectors []string
 }
 
-// Again asks a policy the record's question, with the policy's own thresholds. The ACM's own recorded reasons still apply.
+// Again evaluates a policy on the record's input, with the policy's own thresholds. The ACM's own recorded reasons still apply.
 func Again(ctx context.Context, p *engine.Policy, r *decisionlog.Record) (*Replay, error) {
 	recorded, err := recordedPolicy(p, r)
 	if err != nil {
 		return nil, err
 	}
-	return answer(ctx, recorded, r), nil
+	return replayRecord(ctx, recorded, r), nil
 }
 
-// Trace is Again, and notes where each answer comes from. That costs several times as much.
+// Trace is Again, and also records which rule each reason comes from. That costs several times as much.
 func Trace(ctx context.Context, p *engine.Policy, r *decisionlog.Record) (*Replay, error) {
 	recorded, err := recordedPolicy(p, r)
 	if err != nil {
 		return nil, err
 	}
-	recorded.Follow()
-	return answer(ctx, recorded, r), nil
+	recorded.EnableTrace()
+	return replayRecord(ctx, recorded, r), nil
 }
 
-// recordedPolicy is the policy with the facts of a record.
+// recordedPolicy returns the policy with the facts of a record.
 func recordedPolicy(p *engine.Policy, r *decisionlog.Record) (*engine.Recorded, error) {
 	var known []engine.Fact
 	for _, f := range r.Facts {
@@ -74,19 +74,20 @@ func recordedPolicy(p *engine.Policy, r *decisionlog.Record) (*engine.Recorded, 
 	return p.Recorded(known)
 }
 
-func answer(ctx context.Context, p *engine.Recorded, r *decisionlog.Record) *Replay {
-	var said []decision.Reason
+// replayRecord decides the record's step again.
+func replayRecord(ctx context.Context, p *engine.Recorded, r *decisionlog.Record) *Replay {
+	var recorded []decision.Reason
 	for _, reason := range r.Decision.Reasons {
-		said = append(said, decision.Reason{Code: reason.Code, Message: reason.Message, Details: reason.Details})
+		recorded = append(recorded, decision.Reason{Code: reason.Code, Message: reason.Message, Details: reason.Details})
 	}
 	d := decision.Decision{ID: r.ID, BundleRevision: p.Revision(), FactsVersion: r.Decision.FactsVersion, Step: decision.Step{
 		Operation: r.Decision.Operation, Type: r.Decision.Type, Stage: r.Decision.Stage, Set: r.Decision.Set, Pod: r.Decision.Pod,
 	}}
-	d.Judgement, d.Parameters = judge.Again(ctx, p, r.Question, nil, said)
+	d.Judgement, d.Parameters = judge.Again(ctx, p, r.Question, nil, recorded)
 	return &Replay{Recorded: p, Decision: decisionlog.DecisionOf(d), record: r}
 }
 
-// Known is nil when the record holds every fact that the rules read, and else NotKnown.
+// Known returns nil if the record holds every fact that the rules read, and else a NotKnown.
 func (r *Replay) Known() error {
 	if missing := r.Missing(); len(missing) > 0 {
 		return NotKnown(missingText(missing, r.record))
@@ -94,7 +95,7 @@ func (r *Replay) Known() error {
 	return nil
 }
 
-// Checks are the library's checks that were on and can object, with their thresholds.
+// Checks returns the library's checks that were enabled and can object, with their thresholds.
 func (r *Replay) Checks() map[string]any {
 	q := r.record.Question
 	checks := maps.Clone(r.Options(q.OptionsKey()).Checks)
@@ -104,17 +105,24 @@ func (r *Replay) Checks() map[string]any {
 	return checks
 }
 
-// missingText tells which facts a record lacks, and why if it says so.
+// missingText returns a message with the facts that a record lacks, and why if the record has that.
 func missingText(missing []string, r *decisionlog.Record) string {
-	const most = 3
-	text := "rules read facts that the record does not hold: " + strings.Join(missing[:min(most, len(missing))], ", ")
-	if len(missing) > most {
-		text += fmt.Sprintf(" and %d more", len(missing)-most)
+	const maxListed = 3
+	text := "rules read facts that the record does not hold: " + strings.Join(missing[:min(maxListed, len(missing))], ", ")
+	if len(missing) > maxListed {
+		text += fmt.Sprintf(" and %d more", len(missing)-maxListed)
 	}
 	for _, f := range r.Facts {
-		if f.Omitted != "" && slices.Contains(missing, f.Path) {
-			return text + map[string]string{decisionlog.OmittedSize: " (too large)", decisionlog.OmittedMask: " (masked)"}[f.Omitted]
+		if f.Omitted == "" || !slices.Contains(missing, f.Path) {
+			continue
 		}
+		switch f.Omitted {
+		case decisionlog.OmittedSize:
+			return text + " (too large)"
+		case decisionlog.OmittedMask:
+			return text + " (masked)"
+		}
+		return text
 	}
 	return text
 }

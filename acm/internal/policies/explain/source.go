@@ -8,8 +8,8 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// What the paths of a question and of the facts are derived from; see docs/reference/facts.md. The first list that has a path
-// or a path above it counts. All other paths are thresholds, or what the operator said.
+// What the paths of the input and of the facts are derived from; see docs/reference/facts.md. The first list that has a path
+// or a path above it counts. All other paths are thresholds, or come from the operator's request.
 var (
 	fromOperator = []string{"input.target.pod", "input.target.peers"}
 	fromMembers  = []string{
@@ -20,7 +20,7 @@ var (
 	fromKubernetes = []string{"data.facts.pods", "data.facts.nodes", "data.facts.index", "input.target", "input.totals"}
 )
 
-// sourceOf finds the collector of a path; of several, the one with the oldest facts. The result is zero for none.
+// sourceOf returns the collector of a path, or the zero value. Of several, it returns the one with the oldest facts.
 func sourceOf(path string, ages []decisionlog.Age) decisionlog.Age {
 	below := func(paths ...string) bool { return isBelow(path, paths...) }
 	gives := func(c decisionlog.Age) bool {
@@ -33,7 +33,8 @@ func sourceOf(path string, ages []decisionlog.Age) decisionlog.Age {
 			return c.Collector == facts.Kubernetes
 		}
 		// Rego writes a key in brackets when it is no identifier.
-		dotted, quoted := "."+c.Collector, `["`+c.Collector+`"]`
+		dotted := "." + c.Collector
+		quoted := `["` + c.Collector + `"]`
 		return below("data.facts.raw"+dotted, "data.facts.raw"+quoted, "data.facts.collectors"+dotted, "data.facts.collectors"+quoted)
 	}
 	var oldest decisionlog.Age
@@ -45,10 +46,10 @@ func sourceOf(path string, ages []decisionlog.Age) decisionlog.Age {
 	return oldest
 }
 
-// isBelow says whether a path is one of the others, or below one.
+// isBelow reports whether a path is one of the others, or below one.
 func isBelow(path string, others ...string) bool {
 	return slices.ContainsFunc(others, func(above string) bool {
-		rest, found := strings.CutPrefix(path, above)
-		return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
+		tail, found := strings.CutPrefix(path, above)
+		return found && (tail == "" || tail[0] == '.' || tail[0] == '[')
 	})
 }

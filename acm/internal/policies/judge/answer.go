@@ -1,4 +1,4 @@
-// Package judge turns what a policy says into a verdict: in the policy's mode, above the platform's floor, and within the cap.
+// Package judge turns a policy's outcome into a verdict: in the policy's mode, above the platform's floor, and within the cap.
 package judge
 
 import (
@@ -12,7 +12,7 @@ import (
 // Answer evaluates a policy for one step, and returns the verdict. blocked is an objection of the ACM itself, such as a full cap,
 // or nil. Parameters are those of an approval.
 func Answer(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot, blocked *decision.SystemError) (decision.Judgement, map[string]string) {
-	j := evaluate(ctx, p, q, s)
+	j := evaluateWithFloor(ctx, p, q, s)
 	if blocked != nil {
 		j = j.Blocked(blocked)
 	}
@@ -30,26 +30,26 @@ func Answer(ctx context.Context, p contract.Policy, q *decision.Question, s *fac
 	return j, parameters
 }
 
-// Again asks another policy a question that was decided before, with thresholds of its own. What stood in the way beyond
-// the policy then, as said tells, still does.
-func Again(ctx context.Context, p contract.Policy, asked *decision.Question, s *facts.Snapshot, said []decision.Reason) (decision.Judgement, map[string]string) {
-	q := *asked
+// Again decides an earlier input again with another policy, and with that policy's thresholds. recorded are the earlier reasons. Those
+// that did not come from the policy, such as a full cap or the floor's, still apply.
+func Again(ctx context.Context, p contract.Policy, earlier *decision.Question, s *facts.Snapshot, recorded []decision.Reason) (decision.Judgement, map[string]string) {
+	q := *earlier
 	q.Take(p.Options(q.OptionsKey()))
 	var blocked *decision.SystemError
-	for _, r := range said {
+	for _, r := range recorded {
 		if r.Code == decision.CodeCapFull || r.Code == decision.CodeOnlyCopy || r.Code == decision.CodeRebuildWaiting {
 			blocked = &decision.SystemError{Code: r.Code, Message: r.Message, Details: r.Details}
 		}
 	}
 	j, parameters := Answer(ctx, p, &q, s, blocked)
-	if floor := decision.FloorOf(said); floor.Verdict != decision.Approve {
+	if floor := decision.FloorOf(recorded); floor.Verdict != decision.Approve {
 		return j.Above(floor), nil
 	}
-	return withheldAgain(j, said), parameters
+	return withheldAgain(j, recorded), parameters
 }
 
-// evaluate returns what a policy says, in its mode and above the floor.
-func evaluate(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot) decision.Judgement {
+// evaluateWithFloor returns the policy's verdict, with its actions' parameters, its mode and the floor applied.
+func evaluateWithFloor(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot) decision.Judgement {
 	j := ownVerdict(ctx, p, q, s)
 	q.MarkFinal(j.Reasons)
 	b, _ := p.(Bound)
@@ -57,7 +57,8 @@ func evaluate(ctx context.Context, p contract.Policy, q *decision.Question, s *f
 		j = j.WithFacts(b.Actions.FactsOf, q.Operation.Pod, s)
 	}
 	j = keepPrepared(j, q, s)
-	if j = j.WithRefusedLogin(q, s); b.Observe {
+	j = j.WithRefusedLogin(q, s)
+	if b.Observe {
 		j = j.Observed()
 	}
 	if b.Floor == nil {
@@ -66,23 +67,24 @@ func evaluate(ctx context.Context, p contract.Policy, q *decision.Question, s *f
 	return j.Above(floorVerdict(ctx, b.Floor, q, s))
 }
 
-// ownVerdict returns what the policy's rules say, before anything is made of its mode, its actions or the floor.
+// ownVerdict returns the verdict of the policy's rules alone, without its mode, its actions or the floor.
 func ownVerdict(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot) decision.Judgement {
 	return decision.Combine(q.GiveWay(p.Evaluate(ctx, q, s)), q.Disabled)
 }
 
+// floorVerdict returns the verdict of the platform's floor. It is an approval unless the floor objects or fails.
 func floorVerdict(ctx context.Context, floor contract.Policy, q *decision.Question, s *facts.Snapshot) decision.Judgement {
 	own := q.WithoutWaivers()
 	// With its own thresholds: those of a team could list the floor's codes as ignored.
 	own.Take(floor.Options(q.OptionsKey()))
-	said := floor.Evaluate(ctx, own, s)
-	said.Approve = true // a floor only objects
-	return decision.Combine(own.GiveWay(said), own.Disabled)
+	outcome := floor.Evaluate(ctx, own, s)
+	outcome.Approve = true // a floor only objects
+	return decision.Combine(own.GiveWay(outcome), own.Disabled)
 }
 
-// withheldAgain withholds the needs of a replayed defer if the recorded one's were.
-func withheldAgain(j decision.Judgement, said []decision.Reason) decision.Judgement {
-	for _, r := range said {
+// withheldAgain withholds the needs of a replayed defer if those of the recorded decision were withheld.
+func withheldAgain(j decision.Judgement, recorded []decision.Reason) decision.Judgement {
+	for _, r := range recorded {
 		if r.Code == decision.CodeCapPreparing && j.Verdict == decision.Defer {
 			return j.Withheld(r.Message)
 		}

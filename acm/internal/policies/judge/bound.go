@@ -9,26 +9,27 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Bound is a bundle with what the platform and a team's Policy put around it.
+// Bound is a bundle together with the platform's floor and the settings of a team's Policy.
 type Bound struct {
 	contract.Policy
-	// Floor may deny or defer whatever the bundle says; nil without one.
+	// Floor may deny or defer a step, whatever the bundle's verdict. It is nil without a floor.
 	Floor contract.Policy
-	// Observe: the bundle holds nothing.
+	// Observe is true in mode Observe, in which the bundle blocks no step.
 	Observe bool
-	// Team is nil for a bundle of the cluster that says nothing of connections.
+	// Team is nil for a bundle of the cluster whose manifest has no connection hints.
 	Team credentials.Team
-	// Actions is nil unless one takes parameters from the facts.
+	// Actions is nil unless an action takes parameters from the facts.
 	Actions Actions
 }
 
 // Actions are those that a Policy declares.
 type Actions interface {
-	// FactsOf gives paths below data.facts.raw, by the name of the parameter that each becomes.
+	// FactsOf returns paths below data.facts.raw, by the name of the parameter that each becomes.
 	FactsOf(need string) map[string]string
 }
 
-// Revision changes with the floor and the mode too, so that parked denials are looked at again.
+// Revision returns the bundle's revision with the mode and the floor's revision, so that parked denials are evaluated again when any of
+// them changes.
 func (b Bound) Revision() string {
 	revision := b.Policy.Revision()
 	if b.Observe {
@@ -40,14 +41,14 @@ func (b Bound) Revision() string {
 	return revision
 }
 
-// Manifest is the bundle's, with the team.
+// Manifest returns the bundle's manifest with the team.
 func (b Bound) Manifest() contract.Manifest {
 	m := b.Policy.Manifest()
 	m.Team = b.Team
 	return m
 }
 
-// Parameters are none in mode Observe: they would change the pod.
+// Parameters returns the bundle's parameters. It returns none in mode Observe, since they would change the pod.
 func (b Bound) Parameters(ctx context.Context, q *decision.Question, s *facts.Snapshot) (any, *decision.SystemError) {
 	if b.Observe {
 		return nil, nil
@@ -55,27 +56,27 @@ func (b Bound) Parameters(ctx context.Context, q *decision.Question, s *facts.Sn
 	return b.Policy.Parameters(ctx, q, s)
 }
 
-// Failing is a policy that answers everything with one fault. Mode Observe records that, and still asks the floor.
+// Failing is a policy whose every evaluation returns one fault. Mode Observe records that, and still evaluates the floor.
 type Failing struct {
 	Fault *decision.SystemError
 	Wants contract.Manifest
 }
 
-// Revision is the fault's code.
+// Revision returns the fault's code.
 func (f Failing) Revision() string { return f.Fault.Code }
 
-// Manifest is what it wants.
+// Manifest returns f.Wants.
 func (f Failing) Manifest() contract.Manifest { return f.Wants }
 
-// Options are none.
+// Options returns nil.
 func (Failing) Options(decision.OptionsKey) *decision.Options { return nil }
 
-// Evaluate gives the fault.
+// Evaluate returns the fault.
 func (f Failing) Evaluate(context.Context, *decision.Question, *facts.Snapshot) decision.Outcome {
 	return decision.Outcome{Err: f.Fault}
 }
 
-// Parameters are none.
+// Parameters returns nil.
 func (Failing) Parameters(context.Context, *decision.Question, *facts.Snapshot) (any, *decision.SystemError) {
 	return nil, nil
 }

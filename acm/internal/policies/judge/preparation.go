@@ -18,9 +18,11 @@ func keepPrepared(j decision.Judgement, q *decision.Question, s *facts.Snapshot)
 	if stillNeeds || !lacksFacts(s) {
 		return j
 	}
-	j.Verdict, j.RetryAfter = decision.Defer, decision.DefaultRetry
+	j.Verdict = decision.Defer
+	j.RetryAfter = decision.DefaultRetry
 	j.Reasons = slices.Clone(j.Reasons)
-	j.Reasons[0].UnknownFact, j.Reasons[0].Final = true, false
+	j.Reasons[0].UnknownFact = true
+	j.Reasons[0].Final = false
 	return j
 }
 

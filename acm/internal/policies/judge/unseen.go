@@ -19,10 +19,10 @@ func ReadsMembers(spec contract.CollectorSpec) bool {
 	return spec.OfSystem || spec.Settings["members"] != nil || pod["member"] != nil || cluster["members"] != nil
 }
 
-// NoMemberSeen reports whether the policy reads members, and the snapshot has nothing that one of them has told.
+// NoMemberSeen reports whether the policy reads members, and the snapshot has nothing that any member has reported.
 func NoMemberSeen(m contract.Manifest, s *facts.Snapshot) bool {
 	for name, member := range s.Members().All() {
-		if answered(member, s.Pods().Get(name)) {
+		if reportedHealth(member, s.Pods().Get(name)) {
 			return false
 		}
 	}
@@ -42,9 +42,9 @@ func NoMemberSeen(m contract.Manifest, s *facts.Snapshot) bool {
 	return false
 }
 
-// answered reports whether the database has told a member's health. The pod may be nil.
-// Collectors call the member of an unready pod unhealthy without an answer, so there that alone does not count.
-func answered(m *facts.Member, pod *facts.Pod) bool {
+// reportedHealth reports whether the database has reported a member's health. The pod may be nil.
+// Collectors mark the member of an unready pod as unhealthy without an answer, so for such a pod that alone does not count.
+func reportedHealth(m *facts.Member, pod *facts.Pod) bool {
 	if m.Healthy == nil {
 		return false
 	}
@@ -67,8 +67,8 @@ func MayWaive(ctx context.Context, p contract.Policy, q *decision.Question, s *f
 	return true, j.Verdict == decision.Approve
 }
 
-// WaiveUnknown returns the question with the codes disabled that only say that facts about the members are missing.
-// It returns nil if that would hide a denial, or a known objection with the same code.
+// WaiveUnknown returns the input with those codes disabled that only report missing facts about the members. It returns nil if that would
+// hide a denial, or a known objection with the same code.
 func WaiveUnknown(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot) *decision.Question {
 	for range maxWaiverRounds {
 		outcome := q.GiveWay(p.Evaluate(ctx, q, s))
@@ -92,9 +92,11 @@ func WaiveUnknown(ctx context.Context, p contract.Policy, q *decision.Question, 
 
 // hidesObjection reports whether a waived code also stands for a denial, or for a deferral that is not about missing facts.
 func hidesObjection(q *decision.Question, o decision.Outcome) bool {
-	denials, deferrals := slices.Clone(o.Deny), slices.Clone(o.Defer)
+	denials := slices.Clone(o.Deny)
+	deferrals := slices.Clone(o.Defer)
 	for _, note := range o.Warn { // the library turns its disabled reasons into notes
-		switch fields, _ := note.(map[string]any); fields["would"] {
+		fields, _ := note.(map[string]any)
+		switch fields["would"] {
 		case "deny":
 			denials = append(denials, note)
 		case "defer":

@@ -15,11 +15,11 @@ import (
 // not depend on the node.
 const mountedCPU = time.Hour
 
-// Mounted returns the Sandbox of a bundle.Gate.
-func Mounted(budget time.Duration) func(context.Context, *bundle.Content, bool) (bundle.Report, bundle.Problems, error) {
+// Mounted returns the Sandbox of a bundle.Gate. cpuLimit bounds one evaluation.
+func Mounted(cpuLimit time.Duration) func(context.Context, *bundle.Content, bool) (bundle.Report, bundle.Problems, error) {
 	return func(ctx context.Context, c *bundle.Content, lowPriority bool) (bundle.Report, bundle.Problems, error) {
-		raw, _, err := sandbox.Unqueued(ctx, sandbox.Job{Handler: gateHandler, Request: source{c, budget, mountedCPU}}, lowPriority)
-		if errors.Is(err, sandbox.ErrStopped) { // its text speaks of a namespace
+		raw, _, err := sandbox.Unqueued(ctx, sandbox.Job{Handler: gateHandler, Request: source{c, cpuLimit, mountedCPU}}, lowPriority)
+		if errors.Is(err, sandbox.ErrStopped) { // its text names a namespace, which a mounted bundle does not have
 			return bundle.Report{}, nil, bundle.Problems{{File: c.Name, Message: "loading the bundle was stopped" + strings.TrimPrefix(err.Error(), sandbox.ErrStopped.Error())}}
 		}
 		v, err := verdictOf(c, raw, err)
@@ -27,8 +27,8 @@ func Mounted(budget time.Duration) func(context.Context, *bundle.Content, bool) 
 	}
 }
 
-// verdictOf reads the result of a gate's job. The error is a Problems if the bundle is at fault.
-func verdictOf(c *bundle.Content, raw json.RawMessage, err error) (v verdict, _ error) {
+// verdictOf decodes the result of a gate's job. The error is a Problems if the bundle is at fault.
+func verdictOf(c *bundle.Content, raw json.RawMessage, err error) (v gateResult, _ error) {
 	if err == nil {
 		err = json.Unmarshal(raw, &v)
 	}

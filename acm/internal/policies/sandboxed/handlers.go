@@ -22,38 +22,40 @@ import (
 )
 
 const (
-	gateHandler, rulesHandler = "gate", "rules"
+	gateHandler  = "gate"
+	rulesHandler = "rules"
 	// compileCPU bounds one compilation, and gateCPU the tests after it.
-	compileCPU, gateCPU = 5 * time.Second, 20 * time.Second
+	compileCPU = 5 * time.Second
+	gateCPU    = 20 * time.Second
 	// maxCompiled is how much memory the compiled rules in one sandbox keep. The least recently used go first.
 	maxCompiled = sandbox.Memory * 2 / 5
 )
 
-// Any binary that can start a sandbox can be one, that of a test too.
+// init turns this process into a sandbox if it was started as one. So any binary that can start a sandbox can be one, also a test's.
 func init() {
-	sandbox.Serve(map[string]sandbox.Handler{gateHandler: pass, rulesHandler: (&compiled{}).serve, httpjson.MappingHandler: httpjson.ServeMapping})
+	sandbox.Serve(map[string]sandbox.Handler{gateHandler: serveGate, rulesHandler: (&compiledCache{}).serveRules, httpjson.MappingHandler: httpjson.ServeMapping})
 }
 
 // source is all that a sandbox needs to compile.
 type source struct {
-	Content *bundle.Content
-	Budget  time.Duration
+	Content       *bundle.Content
+	EvaluationCPU time.Duration
 	// CPU replaces compileCPU and gateCPU; 0 for a team's rules.
 	CPU time.Duration
 }
 
-// verdict is the gate's.
-type verdict struct {
+// gateResult is the result of a gate's job.
+type gateResult struct {
 	Problems, Warnings bundle.Problems
 	Revision           string
 	Tests              bundle.Report
 	HasParameters      bool
 }
 
-// request has a Question to evaluate, a Record to explain, or neither.
+// request is a job for compiled rules. It has an Input to evaluate, a Record to explain, or neither, which only compiles.
 type request struct {
 	Digest     string
-	Question   *decision.Question
+	Input      *decision.Question
 	Parameters bool
 	Record     *decisionlog.Record
 	Ages       []decisionlog.Age
@@ -65,19 +67,20 @@ type reply struct {
 	Explanation explain.Explanation
 }
 
-// question asks the ACM for the source, or for the fact at a path.
-type question struct {
+// parentQuery asks the ACM for the source, or for the fact at a path.
+type parentQuery struct {
 	Source bool
 	Path   []string
 }
 
-// fact tells null from absent.
+// fact is the reply to a parentQuery for a path. Value is empty for an absent fact, which differs from null.
 type fact struct {
 	Value json.RawMessage `json:",omitempty"`
 }
 
-// load runs the tests unless they are known to pass.
-func load(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded, bundle.Report, time.Duration, error) {
+// loadSource decodes a source and takes it through the gate. With passed, it skips the tests. It also returns the source's CPU limit for
+// one evaluation.
+func loadSource(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded, bundle.Report, time.Duration, error) {
 	call.Allow(compileCPU)
 	l, err := bundle.BuiltInLibrary()
 	var s source
@@ -90,33 +93,36 @@ func load(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded,
 	if s.CPU > 0 {
 		call.Allow(s.CPU)
 	}
-	gate := engine.Gate(l, s.Budget)
+	gate := engine.Gate(l, s.EvaluationCPU)
 	build := gate.Build
-	gate.Untested, gate.Build = passed, func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
+	gate.Untested = passed
+	gate.Build = func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
 		defer call.Allow(cmp.Or(s.CPU, gateCPU))
 		return build(ctx, b)
 	}
 	loaded, report, err := gate.Load(context.Background(), s.Content)
-	return loaded, report, s.Budget, err
+	return loaded, report, s.EvaluationCPU, err
 }
 
-func pass(call *sandbox.Call, raw json.RawMessage) (any, error) {
-	loaded, report, _, err := load(call, raw, false)
+// serveGate handles a job that takes a bundle through the whole gate.
+func serveGate(call *sandbox.Call, raw json.RawMessage) (any, error) {
+	loaded, report, _, err := loadSource(call, raw, false)
 	for i, test := range report.Results {
-		if report.Results[i].Message = acmv1.CutBundleError(test.Message); test.Pass {
-			report.Results[i].Message = "" // what it has printed
+		report.Results[i].Message = acmv1.CutBundleError(test.Message)
+		if test.Pass {
+			report.Results[i].Message = "" // a passing test's output is not needed
 		}
 	}
 	if err != nil {
-		return verdict{Problems: few(bundle.ProblemsOf(err)), Tests: report}, nil
+		return gateResult{Problems: truncateProblems(bundle.ProblemsOf(err)), Tests: report}, nil
 	}
-	return verdict{
-		Warnings: few(loaded.Bundle.Warnings), Revision: loaded.Bundle.Revision, Tests: report, HasParameters: loaded.Policy.(*engine.Policy).HasParameters(),
+	return gateResult{
+		Warnings: truncateProblems(loaded.Bundle.Warnings), Revision: loaded.Bundle.Revision, Tests: report, HasParameters: loaded.Policy.(*engine.Policy).HasParameters(),
 	}, nil
 }
 
-// few is what the ACM keeps of a list that a team can make as long as it likes.
-func few(all bundle.Problems) bundle.Problems {
+// truncateProblems keeps the first 20 problems, and shortens their messages. A team can make the list as long as it likes.
+func truncateProblems(all bundle.Problems) bundle.Problems {
 	all = all[:min(len(all), 20)]
 	for i := range all {
 		all[i].Message = acmv1.CutBundleError(all[i].Message)
@@ -124,69 +130,76 @@ func few(all bundle.Problems) bundle.Problems {
 	return all
 }
 
-// compiled are the rules that a sandbox has, the last used at the end.
-type compiled []rules
+// compiledCache has the rules that a sandbox has compiled, the most recently used at the end.
+type compiledCache []rules
 
 type rules struct {
-	digest string
-	policy *engine.Policy
-	budget time.Duration
+	digest   string
+	policy   *engine.Policy
+	cpuLimit time.Duration
 }
 
-func (c *compiled) get(call *sandbox.Call, digest string) (rules, error) {
+// getOrCompile returns the rules with that digest. If they are not cached, it frees memory as needed, gets the source from the ACM, and
+// compiles it.
+func (c *compiledCache) getOrCompile(call *sandbox.Call, digest string) (rules, error) {
 	if at := slices.IndexFunc(*c, func(r rules) bool { return r.digest == digest }); at >= 0 {
 		found := (*c)[at]
 		*c = append(slices.Delete(*c, at, at+1), found)
 		return found, nil
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	for metrics.Read(live); len(*c) > 0 && live[0].Value.Uint64() > maxCompiled; metrics.Read(live) {
+	metrics.Read(live)
+	for len(*c) > 0 && live[0].Value.Uint64() > maxCompiled {
 		call.Allow(compileCPU)
 		*c = slices.Delete(*c, 0, len(*c)/4+1)
 		runtime.GC()
+		metrics.Read(live)
 	}
-	raw, err := call.Ask(question{Source: true})
+	raw, err := call.Ask(parentQuery{Source: true})
 	if err != nil {
 		return rules{}, err
 	}
-	loaded, _, budget, err := load(call, raw, true)
+	loaded, _, cpuLimit, err := loadSource(call, raw, true)
 	if err != nil {
 		return rules{}, err
 	}
-	*c = append(*c, rules{digest, loaded.Policy.(*engine.Policy), budget})
+	*c = append(*c, rules{digest, loaded.Policy.(*engine.Policy), cpuLimit})
 	return (*c)[len(*c)-1], nil
 }
 
-func (c *compiled) serve(call *sandbox.Call, raw json.RawMessage) (any, error) {
+// serveRules handles a request.
+func (c *compiledCache) serveRules(call *sandbox.Call, raw json.RawMessage) (any, error) {
 	var r request
 	if err := json.Unmarshal(raw, &r); err != nil {
 		return nil, err
 	}
-	found, err := c.get(call, r.Digest)
+	found, err := c.getOrCompile(call, r.Digest)
 	if err != nil {
 		return nil, err
 	}
-	// The engine ends what can be ended after the budget. The rest is for the garbage collector.
-	call.Allow(found.budget + 2*time.Second)
-	ctx, out := context.Background(), reply{}
+	// The engine stops an evaluation at its CPU limit, where it can. The extra time is for the garbage collector.
+	call.Allow(found.cpuLimit + 2*time.Second)
+	ctx := context.Background()
+	out := reply{}
 	if r.Record != nil {
 		out.Explanation = explain.Recorded(ctx, found.policy, r.Record, r.Ages)
 	}
-	if r.Question == nil {
+	if r.Input == nil {
 		return out, nil
 	}
 	read := func(path []string) ([]byte, error) {
 		var f fact
-		raw, err := call.Ask(question{Path: path})
+		raw, err := call.Ask(parentQuery{Path: path})
 		if err == nil {
 			err = json.Unmarshal(raw, &f)
 		}
 		return f.Value, err
 	}
-	if r.Question.Options = found.policy.Options(r.Question.OptionsKey()); r.Parameters {
-		out.Parameters, out.Outcome.Err = found.policy.ParametersWith(ctx, r.Question, read)
+	r.Input.Options = found.policy.Options(r.Input.OptionsKey())
+	if r.Parameters {
+		out.Parameters, out.Outcome.Err = found.policy.ParametersWith(ctx, r.Input, read)
 	} else {
-		out.Outcome = found.policy.EvaluateWith(ctx, r.Question, read)
+		out.Outcome = found.policy.EvaluateWith(ctx, r.Input, read)
 	}
 	return out, nil
 }

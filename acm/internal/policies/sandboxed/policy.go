@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/acm/internal/process/sandbox"
 )
 
-// Policy is safe for concurrent use.
+// Policy is a team's policy whose rules run in a sandbox. Safe for concurrent use.
 type Policy struct {
 	engine.Outline
 	namespace     string
@@ -24,9 +24,10 @@ type Policy struct {
 	hasParameters bool
 }
 
-// Load takes a namespace's content through the gate. It also says how much CPU time that took. A Problems refuses the content.
-func Load(ctx context.Context, namespace string, c *bundle.Content, budget time.Duration) (*bundle.Loaded, time.Duration, error) {
-	p := &Policy{namespace: namespace, source: source{Content: c, Budget: budget}}
+// Load takes a namespace's content through the gate, and also returns how much CPU time that took. cpuLimit bounds one evaluation. An
+// error that is a Problems refuses the content.
+func Load(ctx context.Context, namespace string, c *bundle.Content, cpuLimit time.Duration) (*bundle.Loaded, time.Duration, error) {
+	p := &Policy{namespace: namespace, source: source{Content: c, EvaluationCPU: cpuLimit}}
 	raw, cpu, err := sandbox.Alone(ctx, sandbox.Job{Handler: gateHandler, Request: p.source})
 	v, err := verdictOf(c, raw, err)
 	if err != nil {
@@ -36,13 +37,15 @@ func Load(ctx context.Context, namespace string, c *bundle.Content, budget time.
 	if err != nil {
 		return nil, cpu, err
 	}
-	b.Revision, b.Warnings, p.hasParameters = v.Revision, v.Warnings, v.HasParameters
+	b.Revision = v.Revision
+	b.Warnings = v.Warnings
+	p.hasParameters = v.HasParameters
 	p.Outline, err = engine.NewOutline(b)
 	return &bundle.Loaded{Bundle: b, Policy: p, Tests: v.Tests, Content: c}, cpu, err
 }
 
-// run does one job. The reader is nil for one that reads no facts.
-func (p *Policy) run(ctx context.Context, r request, read engine.Reader) (out reply, _ error) {
+// runJob sends one request to the sandbox, and answers its queries. read may be nil for a job that reads no facts.
+func (p *Policy) runJob(ctx context.Context, r request, read engine.Reader) (out reply, _ error) {
 	r.Digest = p.source.Content.Digest
 	// It is encoded here, since the job may outlast this call.
 	encoded, err := json.Marshal(r)
@@ -50,57 +53,62 @@ func (p *Policy) run(ctx context.Context, r request, read engine.Reader) (out re
 		return out, err
 	}
 	answer := func(raw json.RawMessage) (any, error) {
-		var q question
+		var q parentQuery
 		if err := json.Unmarshal(raw, &q); err != nil || q.Source {
 			return p.source, err
 		}
 		value, err := read(q.Path)
 		return fact{value}, err
 	}
-	raw, err := sandbox.Run(ctx, p.namespace, sandbox.Job{Handler: rulesHandler, Program: r.Digest, Request: json.RawMessage(encoded), Answer: answer})
+	raw, err := sandbox.Run(ctx, p.namespace, sandbox.Job{Handler: rulesHandler, CodeID: r.Digest, Request: json.RawMessage(encoded), Answer: answer})
 	if err == nil {
 		err = json.Unmarshal(raw, &out)
 	}
 	return out, err
 }
 
-// Compile spares the next evaluation the wait for the compiler.
+// Compile compiles the rules in the sandbox now, so that the next evaluation does not wait for that.
 func (p *Policy) Compile(ctx context.Context) error {
-	_, err := p.run(ctx, request{}, nil)
+	_, err := p.runJob(ctx, request{}, nil)
 	return err
 }
 
-func (p *Policy) ask(ctx context.Context, q *decision.Question, s *facts.Snapshot, parameters bool) reply {
-	reads, bare := &contract.Reads{}, *q
+// evaluateInSandbox evaluates the outputs, or the parameters, and adds the facts that were read to those of ctx. A failure is returned as
+// Outcome.Err.
+func (p *Policy) evaluateInSandbox(ctx context.Context, q *decision.Question, s *facts.Snapshot, parameters bool) reply {
+	reads := &contract.Reads{}
+	bare := *q
 	bare.Options = nil // the sandbox has them
-	out, err := p.run(ctx, request{Question: &bare, Parameters: parameters}, p.Lend(q, s, reads))
-	switch all := contract.ReadsOf(ctx); {
+	out, err := p.runJob(ctx, request{Input: &bare, Parameters: parameters}, p.Lend(q, s, reads))
+	all := contract.ReadsOf(ctx)
+	switch {
 	case err != nil && ctx.Err() != nil:
 		out.Outcome.Err = &decision.SystemError{Code: decision.CodePolicyTimeout, Message: "no answer in time: the rules are being compiled, or the machine is busy"}
 	case err != nil:
 		out.Outcome.Err = &decision.SystemError{Code: decision.CodePolicyError, Message: err.Error()}
 	case all != nil:
-		all.List, all.Lost = append(all.List, reads.List...), all.Lost+reads.Lost
+		all.List = append(all.List, reads.List...)
+		all.Lost = all.Lost + reads.Lost
 	}
 	return out
 }
 
-// Evaluate asks the rules.
+// Evaluate evaluates the rules in the sandbox.
 func (p *Policy) Evaluate(ctx context.Context, q *decision.Question, s *facts.Snapshot) decision.Outcome {
-	return p.ask(ctx, q, s, false).Outcome
+	return p.evaluateInSandbox(ctx, q, s, false).Outcome
 }
 
-// Parameters are those of an approval; nil without any.
+// Parameters evaluates the parameters of an approval, or returns nil if the rules have none.
 func (p *Policy) Parameters(ctx context.Context, q *decision.Question, s *facts.Snapshot) (any, *decision.SystemError) {
 	if !p.hasParameters {
 		return nil, nil
 	}
-	out := p.ask(ctx, q, s, true)
+	out := p.evaluateInSandbox(ctx, q, s, true)
 	return out.Parameters, out.Outcome.Err
 }
 
 // Explain finds the rules behind a recorded decision.
 func (p *Policy) Explain(ctx context.Context, r *decisionlog.Record, ages []decisionlog.Age) (explain.Explanation, error) {
-	out, err := p.run(ctx, request{Record: r, Ages: ages}, nil)
+	out, err := p.runJob(ctx, request{Record: r, Ages: ages}, nil)
 	return out.Explanation, err
 }

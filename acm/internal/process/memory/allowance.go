@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// errSpent is what a member's facts say once its application's replies have used up the allowance.
+// errSpent is the problem of a member whose application's replies have used up the allowance.
 var errSpent = fmt.Errorf("the replies of this application would take more than %d MiB of memory in one collection", MaxBytes>>20)
 
 // Allowance bounds what all replies of one collection cost together. Nothing is given back before its end: a collector keeps what
@@ -14,7 +14,7 @@ var errSpent = fmt.Errorf("the replies of this application would take more than 
 type Allowance struct {
 	mu    sync.Mutex
 	spent int
-	// refused: something did not fit.
+	// refused is true if a reply did not fit.
 	refused bool
 	// pool is nil outside a Pool, and after the collection: a client's own goroutines may read on.
 	pool      *Pool
@@ -23,18 +23,19 @@ type Allowance struct {
 
 type allowanceKey struct{}
 
-// Allow gives a collection that runs alone a new Allowance of MaxBytes.
+// Allow returns a context with a new Allowance of MaxBytes, for a collection that runs alone.
 func Allow(ctx context.Context) context.Context {
 	return context.WithValue(ctx, allowanceKey{}, &Allowance{})
 }
 
-// AllowanceOf is that of the collection; nil outside one.
+// AllowanceOf returns the Allowance of the collection, or nil outside one.
 func AllowanceOf(ctx context.Context) *Allowance {
 	a, _ := ctx.Value(allowanceKey{}).(*Allowance)
 	return a
 }
 
-// Spend is called before the bytes are allocated. What it refuses is not counted, so smaller replies still fit.
+// Spend counts bytes that are about to be allocated, or returns an error if they do not fit. Refused bytes are not counted, so smaller
+// replies still fit.
 func (a *Allowance) Spend(bytes int) error {
 	if a == nil {
 		return nil
@@ -46,7 +47,7 @@ func (a *Allowance) Spend(bytes int) error {
 		return errSpent
 	}
 	if a.pool != nil {
-		if err := a.pool.take(a.namespace, bytes, a.spent+bytes <= small); err != nil {
+		if err := a.pool.reserveBytes(a.namespace, bytes, a.spent+bytes <= small); err != nil {
 			a.refused = true
 			return err
 		}
@@ -55,15 +56,15 @@ func (a *Allowance) Spend(bytes int) error {
 	return nil
 }
 
-// Spent is how many bytes the collection has spent.
+// Spent returns how many bytes the collection has spent.
 func (a *Allowance) Spent() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.spent
 }
 
-// Wanted is how many bytes the collection has spent. If something did not fit, it is twice MaxBytes: nobody knows how much more
-// there was, and the next collection would read as much for nothing.
+// Wanted returns how many bytes the collection has spent. If something did not fit, it returns twice MaxBytes: the real size is unknown,
+// and the next collection would read as much for nothing.
 func (a *Allowance) Wanted() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -63,7 +63,7 @@ func TestWhatOthersTookBeforeIsNoGrowth(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	runtime.GC()
 	others := make([]byte, 64<<20)
-	grown := measure(MaxBytes)
+	grown := measureGrowth(MaxBytes)
 	own := make([]byte, 8<<20)
 	runtime.GC()
 	require.InDelta(t, len(own), grown(), 4<<20)

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// maxOfNamespace is for all collections of a namespace that run at once: a team can have any number of applications.
+	// maxOfNamespace bounds all collections of a namespace that run at once: a team can have any number of applications.
 	maxOfNamespace = MaxBytes
 	// maxOfAll leaves a whole allowance to the others, whatever one namespace takes.
 	maxOfAll = 2 * maxOfNamespace
-	// small collections fit whatever other namespaces take. Those of most databases are far smaller.
+	// small is the size up to which a collection fits, whatever other namespaces take. Those of most databases are far smaller.
 	small = 1 << 20
 )
 
@@ -22,13 +22,14 @@ var (
 	errAll       = fmt.Errorf("the replies of all applications would take more than %d MiB of memory at once", maxOfAll>>20)
 )
 
-// Replies is the Pool of this process, as the heap is.
+// Replies is the Pool of this process.
 var Replies = &Pool{}
 
 // Pool bounds the sum of the collections that run at once, and that of the facts which outlast them.
 type Pool struct{ running, kept quota.Usage }
 
-// Allow gives a collection of the namespace its Allowance. The function returned gives all back, and must be called once.
+// Allow returns a context with an Allowance for one collection of the namespace. The returned function releases all that it has spent,
+// and must be called once.
 func (p *Pool) Allow(ctx context.Context, namespace string) (context.Context, func()) {
 	a := &Allowance{pool: p, namespace: namespace}
 	return context.WithValue(ctx, allowanceKey{}, a), func() {
@@ -39,12 +40,14 @@ func (p *Pool) Allow(ctx context.Context, namespace string) (context.Context, fu
 	}
 }
 
-func (p *Pool) take(namespace string, bytes int, isSmall bool) error {
+// reserveBytes counts bytes against the namespace, and against the total unless the collection is small.
+func (p *Pool) reserveBytes(namespace string, bytes int, isSmall bool) error {
 	maxTotal := maxOfAll
 	if isSmall {
 		maxTotal = quota.Unlimited
 	}
-	switch err := p.running.Take(namespace, bytes, maxOfNamespace, maxTotal); {
+	err := p.running.Take(namespace, bytes, maxOfNamespace, maxTotal)
+	switch {
 	case errors.Is(err, quota.ErrNamespace):
 		return errNamespace
 	case err != nil:

@@ -1,5 +1,5 @@
-// Package recovery keeps a fault in one part from ending the process, and with it what all other applications rely on: the cause
-// would still be there when the next process starts.
+// Package recovery keeps a panic in one part from ending the process, on which all other applications rely. A restart would not help:
+// the cause would still be there.
 package recovery
 
 import (
@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// Panic is one that was caught. Stack is that of the goroutine in which it happened.
+// Panic is a recovered panic. Stack is that of the goroutine in which it happened.
 type Panic struct {
 	Value any
 	Stack string
@@ -17,22 +17,23 @@ type Panic struct {
 
 func (p *Panic) Error() string { return fmt.Sprintf("panic: %v", p.Value) }
 
-// Catch is to be deferred. It calls the function only if there is a panic, which then ends there.
+// Catch recovers a panic, and passes it to the function. It must be deferred directly.
 func Catch(then func(*Panic)) {
 	if v := recover(); v != nil {
-		then(of(v))
+		then(asPanic(v))
 	}
 }
 
-func of(v any) *Panic {
+// asPanic wraps a recovered value with the current stack. A *Panic that Group.Wait passed on keeps its own.
+func asPanic(v any) *Panic {
 	if p, passedOn := v.(*Panic); passedOn {
 		return p
 	}
 	return &Panic{Value: v, Stack: string(debug.Stack())}
 }
 
-// Group is a sync.WaitGroup whose functions may panic: the first panic goes on in Wait, where the caller's Catch has it. Nobody can
-// catch it in a goroutine of its own.
+// Group is a sync.WaitGroup whose functions may panic. Wait raises the first panic again, where the caller's Catch can recover it. A
+// caller cannot recover a panic of another goroutine.
 type Group struct {
 	running sync.WaitGroup
 	first   atomic.Pointer[Panic]

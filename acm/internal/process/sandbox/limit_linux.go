@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// self is this very binary, even if its file has been replaced.
-func self() string { return "/proc/self/exe" }
+// ownBinary returns a path to the running binary, even if its file has been replaced.
+func ownBinary() string { return "/proc/self/exe" }
 
-// limit bounds the address space, of which Go has reserved much already. RLIMIT_DATA would miss one huge allocation, which Go maps
-// over such a reservation.
-func limit(more uint64, low bool) error {
+// limitProcess lets the address space grow by more bytes, and lowers the priority if low is set. Go has already reserved much address
+// space. RLIMIT_DATA would miss one huge allocation, which Go maps over such a reservation.
+func limitProcess(more uint64, low bool) error {
 	var pages uint64
 	statm, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
@@ -27,8 +27,8 @@ func limit(more uint64, low bool) error {
 			return err
 		}
 	}
-	most := pages*uint64(os.Getpagesize()) + more
-	return syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: most, Max: most})
+	maxBytes := pages*uint64(os.Getpagesize()) + more
+	return syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: maxBytes, Max: maxBytes})
 }
 
 func cpuTime() time.Duration {
@@ -39,8 +39,8 @@ func cpuTime() time.Duration {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
-// input does not block: a blocked read would keep the only P from the job until the runtime notices.
-func input() *os.File {
+// openStdin returns stdin in non-blocking mode: a blocked read would keep the only P from the job until the runtime notices.
+func openStdin() *os.File {
 	if syscall.SetNonblock(0, true) != nil {
 		return os.Stdin
 	}

@@ -9,7 +9,7 @@ import (
 
 // Only developers and authors of policies run the ACM on other systems. There a sandbox has no limit on memory, and counts the clock's time.
 
-func self() string {
+func ownBinary() string {
 	binary, err := os.Executable()
 	if err != nil {
 		return os.Args[0]
@@ -17,8 +17,8 @@ func self() string {
 	return binary
 }
 
-func limit(uint64, bool) error { return nil }
+func limitProcess(uint64, bool) error { return nil }
 
 func cpuTime() time.Duration { return time.Duration(system.Now().UnixNano()) }
 
-func input() *os.File { return os.Stdin }
+func openStdin() *os.File { return os.Stdin }

@@ -1,7 +1,8 @@
-// Package sandbox runs the programs that teams write, Rego and jq, in child processes of the ACM. One line of either can allocate a
-// terabyte or overflow the stack, and Go cannot recover from that. It limits memory and CPU; neither language can do any I/O.
+// Package sandbox runs the code that teams write, Rego and jq, in child processes of the ACM. One line of either can allocate a
+// terabyte or overflow the stack, and Go cannot recover from that. A sandbox limits memory and CPU; neither language can do any I/O.
 //
-// A process does one job at a time, so it is known whose job ended it. That namespace then has to use the process of the suspects.
+// A process runs one job at a time, so it is known whose job ended it. That namespace becomes a suspect: for a while its jobs run in a
+// separate process of low priority, which all suspects share.
 package sandbox
 
 import (
@@ -23,10 +24,12 @@ const (
 	// A namespace that uses more than cpuShare of a CPU, after cpuBurst at once, is a suspect too.
 	cpuShare = 0.25
 	cpuBurst = 10 * time.Second
-	// suspectFor is for how long. After its job has ended a process, its jobs are refused for refusedFor.
-	suspectFor, refusedFor = quota.Retention, 3 * time.Second
-	// longestRefusal is for a program that ends one process after another: its refusal doubles each time. A new process and its
-	// compilation cost CPU, and the namespace's other programs wait meanwhile.
+	// suspectFor is how long a namespace stays a suspect.
+	suspectFor = quota.Retention
+	// refusedFor is how long all jobs of a namespace are refused after one of them has ended a process.
+	refusedFor = 3 * time.Second
+	// longestRefusal bounds the refusal of code that ends one process after another, which doubles each time. A new process and its
+	// compilation cost CPU, and the namespace's other jobs wait meanwhile.
 	longestRefusal = time.Minute
 	// maxAlone is how many jobs have a process of their own at once.
 	maxAlone = 2
@@ -39,20 +42,20 @@ var system = clock.RealClock{}
 
 // Job is one call of a Handler.
 type Job struct {
-	// Handler is its name. Each has a process of its own, so that quick jobs do not wait for a compiler.
+	// Handler is the handler's name. Each handler has a process of its own, so that quick jobs do not wait for a compiler.
 	Handler string
-	// Program names what the job runs, so that an edit is not refused for what its predecessor did. It may be empty.
-	Program string
+	// CodeID identifies the code that the job runs, so that an edit is not refused for what its predecessor did. It may be empty.
+	CodeID  string
 	Request any
-	// Answer answers what the handler asks meanwhile. It may be called after a Run whose context has ended.
-	Answer func(question json.RawMessage) (any, error)
+	// Answer replies to the handler's queries during the job. It may be called after a Run whose context has ended.
+	Answer func(query json.RawMessage) (any, error)
 }
 
-// lane is a process with its queue. Go serves those who wait for a channel in turn.
+// lane is a process with its queue. Go serves the goroutines that wait for a channel in order.
 type lane struct {
 	token chan struct{}
 	low   bool
-	// process and idle belong to whoever has the token.
+	// process and idle are guarded by token.
 	process *process
 	idle    clock.Timer
 }
@@ -60,13 +63,14 @@ type lane struct {
 // team is one namespace's record.
 type team struct {
 	// queued lets one job for each handler wait in a lane.
-	queued  map[string]chan struct{}
-	cpu     *rate.Limiter
-	suspect time.Time
-	why     error
-	// culprit is the last program that ended a process, at stopped. It is refused for refusal.
+	queued map[string]chan struct{}
+	cpu    *rate.Limiter
+	// suspectUntil is when the namespace may use the ordinary lanes again.
+	suspectUntil time.Time
+	// culprit is the CodeID of the last job that ended a process. It did so at stopped with the error why, and is refused for refusal.
 	culprit string
 	stopped time.Time
+	why     error
 	refusal time.Duration
 }
 
@@ -78,7 +82,7 @@ var pool = struct {
 	alone    chan struct{}
 }{lanes: map[string]*lane{}, suspects: &lane{token: make(chan struct{}, 1), low: true}, alone: make(chan struct{}, maxAlone)}
 
-// Alone does a long job in a process of its own, which ends with ctx. It also says how much CPU time that took.
+// Alone runs a long job in a process of its own, which ends with ctx. It also returns how much CPU time that took.
 func Alone(ctx context.Context, job Job) (reply json.RawMessage, cpu time.Duration, err error) {
 	if !await.Token(ctx, pool.alone) {
 		return nil, 0, ctx.Err()
@@ -87,27 +91,29 @@ func Alone(ctx context.Context, job Job) (reply json.RawMessage, cpu time.Durati
 	return Unqueued(ctx, job, false)
 }
 
-// Unqueued is Alone for a caller that limits its processes by itself, and so never waits for a team.
+// Unqueued is Alone without the wait for a free place, for a caller that limits its processes by itself.
 func Unqueued(ctx context.Context, job Job, lowPriority bool) (reply json.RawMessage, cpu time.Duration, err error) {
-	p, err := start(lowPriority)
+	p, err := startProcess(lowPriority)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer context.AfterFunc(ctx, p.kill)()
-	reply, _, err = p.do(job)
-	if cpu = p.stop(); ctx.Err() != nil {
+	reply, _, err = p.runJob(job)
+	cpu = p.stop()
+	if ctx.Err() != nil {
 		return nil, cpu, ctx.Err()
 	}
 	return reply, cpu, err
 }
 
-// Run does a short job of a namespace. If ctx ends first the job goes on, since its process is that of others too.
+// Run runs a short job of a namespace in a shared process. If ctx ends first, Run returns and the job goes on, since other namespaces use
+// that process too.
 func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error) {
 	t, queued := teamOf(namespace, job.Handler)
 	if !await.Token(ctx, queued) {
 		return nil, ctx.Err()
 	}
-	l, err := t.lane(job)
+	l, err := t.chooseLane(job)
 	if err != nil || !await.Token(ctx, l.token) {
 		<-queued
 		return nil, cmp.Or(err, ctx.Err())
@@ -115,9 +121,12 @@ func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error
 	var reply json.RawMessage
 	done := make(chan error, 1)
 	go func() {
-		defer func() { <-l.token; <-queued }()
-		got, cpu, err := l.do(job)
-		t.charge(job.Program, cpu, err)
+		defer func() {
+			<-l.token
+			<-queued
+		}()
+		got, cpu, err := l.runJob(job)
+		t.recordJob(job.CodeID, cpu, err)
 		reply = got
 		done <- err
 	}()
@@ -129,27 +138,33 @@ func Run(ctx context.Context, namespace string, job Job) (json.RawMessage, error
 	}
 }
 
-// teamOf returns a record whose other fields belong to the pool's lock.
+// teamOf returns a namespace's record, and its token for the handler. The pool's lock guards the record's other fields.
 func teamOf(namespace, handler string) (t *team, queued chan struct{}) {
 	pool.teams.Update(namespace, system.Now(), func(own *team) {
 		if own.queued == nil {
-			own.queued, own.cpu = map[string]chan struct{}{}, rate.NewLimiter(cpuShare*1e6, int(cpuBurst.Microseconds()))
+			own.queued = map[string]chan struct{}{}
+			own.cpu = rate.NewLimiter(cpuShare*1e6, int(cpuBurst.Microseconds()))
 		}
 		if own.queued[handler] == nil {
 			own.queued[handler] = make(chan struct{}, 1)
 		}
-		t, queued = own, own.queued[handler]
+		t = own
+		queued = own.queued[handler]
 	})
 	return t, queued
 }
 
-func (t *team) lane(job Job) (*lane, error) {
+// chooseLane returns the lane for a job, or the error of the last stopped job while the namespace or that code is refused.
+func (t *team) chooseLane(job Job) (*lane, error) {
 	pool.Lock()
 	defer pool.Unlock()
-	switch now := system.Now(); {
-	case now.Sub(t.stopped) < refusedFor, job.Program != "" && job.Program == t.culprit && now.Sub(t.stopped) < t.refusal:
+	now := system.Now()
+	sinceStop := now.Sub(t.stopped)
+	isCulprit := job.CodeID != "" && job.CodeID == t.culprit
+	switch {
+	case sinceStop < refusedFor, isCulprit && sinceStop < t.refusal:
 		return nil, t.why
-	case now.Before(t.suspect):
+	case now.Before(t.suspectUntil):
 		return pool.suspects, nil
 	case pool.lanes[job.Handler] == nil:
 		pool.lanes[job.Handler] = &lane{token: make(chan struct{}, 1)}
@@ -157,38 +172,48 @@ func (t *team) lane(job Job) (*lane, error) {
 	return pool.lanes[job.Handler], nil
 }
 
-func (t *team) charge(program string, cpu time.Duration, err error) {
+// recordJob counts a job's CPU time. It makes the namespace a suspect if the job ended its process, or if the namespace exceeds its
+// share.
+func (t *team) recordJob(codeID string, cpu time.Duration, err error) {
 	pool.Lock()
 	defer pool.Unlock()
-	now, stopped := system.Now(), errors.Is(err, ErrStopped)
+	now := system.Now()
+	stopped := errors.Is(err, ErrStopped)
 	if stopped {
-		if program != t.culprit {
+		if codeID != t.culprit {
 			t.refusal = 0
 		}
-		t.culprit, t.stopped, t.why, t.refusal = program, now, err, min(max(refusedFor, 2*t.refusal), longestRefusal)
+		t.culprit = codeID
+		t.stopped = now
+		t.why = err
+		t.refusal = min(max(refusedFor, 2*t.refusal), longestRefusal)
 	}
 	if stopped || !t.cpu.AllowN(now, int(cpu.Microseconds())) {
-		t.suspect = now.Add(suspectFor)
+		t.suspectUntil = now.Add(suspectFor)
 	}
 }
 
-func (l *lane) do(job Job) (reply json.RawMessage, cpu time.Duration, err error) {
+// runJob runs a job in the lane's process, and starts one if there is none. The caller holds the token.
+func (l *lane) runJob(job Job) (reply json.RawMessage, cpu time.Duration, err error) {
 	if l.process == nil {
-		if l.process, err = start(l.low); err != nil {
+		l.process, err = startProcess(l.low)
+		if err != nil {
 			return nil, 0, err
 		}
 	}
-	if reply, cpu, err = l.process.do(job); errors.Is(err, ErrStopped) {
+	reply, cpu, err = l.process.runJob(job)
+	if errors.Is(err, ErrStopped) {
 		l.process = nil
 	}
 	if l.idle == nil {
-		l.idle = system.AfterFunc(idleFor, l.retire)
+		l.idle = system.AfterFunc(idleFor, l.stopIdleProcess)
 	}
 	l.idle.Reset(idleFor)
 	return reply, cpu, err
 }
 
-func (l *lane) retire() {
+// stopIdleProcess stops the lane's process once no job runs.
+func (l *lane) stopIdleProcess() {
 	l.token <- struct{}{}
 	defer func() { <-l.token }()
 	if l.process != nil {

@@ -90,23 +90,23 @@ func TestRun(t *testing.T) {
 		// refused says whether a program is refused so long after the last stop.
 		refused := func(program string, after time.Duration) bool {
 			again.stopped = system.Now().Add(-after)
-			_, err := again.lane(Job{Handler: "test", Program: program})
+			_, err := again.chooseLane(Job{Handler: "test", CodeID: program})
 			return err != nil
 		}
 		for _, want := range []time.Duration{3, 6, 12, 24, 48, 60, 60} {
-			again.charge("greedy", 0, ErrStopped)
+			again.recordJob("greedy", 0, ErrStopped)
 			require.Equal(t, want*time.Second, again.refusal)
 		}
 		require.True(t, refused("greedy", refusedFor))
 		require.False(t, refused("greedy", longestRefusal))
 		require.False(t, refused("edited", refusedFor))
-		again.charge("edited", 0, ErrStopped)
+		again.recordJob("edited", 0, ErrStopped)
 		require.Equal(t, refusedFor, again.refusal)
 	})
 	t.Run("a namespace that uses much CPU leaves it", func(t *testing.T) {
 		shared := pid("busy")
 		busy, _ := teamOf("busy", "test")
-		busy.charge("", cpuBurst+time.Millisecond, nil)
+		busy.recordJob("", cpuBurst+time.Millisecond, nil)
 		require.NotEqual(t, shared, pid("busy"))
 	})
 	t.Run("a job that is given up spoils no other", func(t *testing.T) {

@@ -18,25 +18,26 @@ var (
 	longAgo = time.Unix(0, 0)
 )
 
-// world derives the questions about one state, as the ACM does.
-type world struct {
+// fixture derives the policy's inputs for one state, as the ACM does.
+type fixture struct {
 	system
 	state       state
 	application decision.ApplicationRef
-	// steady has the facts for the steps that leave the set's size as it is. It is made at its first use.
+	// steady has the facts for the steps that leave the set's size as it is. It is created at its first use.
 	steady *decision.View
 }
 
-func (w *world) question(st step, policy contract.Policy) (*decision.Question, *facts.Snapshot) {
-	r := request(w.state, st, w.application)
+// inputFor returns the policy's input and the facts for one step.
+func (w *fixture) inputFor(st step, policy contract.Policy) (*decision.Question, *facts.Snapshot) {
+	r := requestFor(w.state, st, w.application)
 	if hasWindow(policy) {
 		r.Disabled = []decision.DisabledCheck{{Name: windowCheck, Until: now.Add(time.Hour)}}
 	}
 	view := w.steady
-	if view == nil || st.resizes() {
+	if view == nil || st.changesSize() {
 		view = w.viewAfter(r)
 	}
-	if !st.resizes() {
+	if !st.changesSize() {
 		w.steady = view
 	}
 	batch := decision.Batch{
@@ -46,8 +47,9 @@ func (w *world) question(st step, policy contract.Policy) (*decision.Question, *
 }
 
 // viewAfter returns the facts that the ACM has after that request.
-func (w *world) viewAfter(r *decision.State) *decision.View {
-	pods, at := w.podsOf(w.state), decision.Unix(now)
+func (w *fixture) viewAfter(r *decision.State) *decision.View {
+	pods := w.podsOf(w.state)
+	at := decision.Unix(now)
 	snapshot := facts.NewStore(nil).Apply(facts.Changes{
 		Pods: pods, Expect: r.Expectations(),
 		Reports: []facts.Report{
@@ -58,7 +60,7 @@ func (w *world) viewAfter(r *decision.State) *decision.View {
 	return decision.NewView(snapshot, nil)
 }
 
-// podsOf returns what Kubernetes says of a state.
+// podsOf returns the Kubernetes facts of a state.
 func (sys system) podsOf(s state) map[string]*facts.Pod {
 	pods := map[string]*facts.Pod{}
 	for i, m := range s.members {
@@ -74,7 +76,7 @@ func (sys system) podsOf(s state) map[string]*facts.Pod {
 	return pods
 }
 
-// factsOf returns what the system's collector says of a state.
+// factsOf returns the facts that the system's collector delivers in a state.
 func (sys system) factsOf(s state, pods map[string]*facts.Pod) *facts.Facts {
 	f := &facts.Facts{Replace: true}
 	if !sys.tellsMembers {
@@ -87,7 +89,7 @@ func (sys system) factsOf(s state, pods map[string]*facts.Pod) *facts.Facts {
 	if sys.raw != nil {
 		f.Raw = sys.raw(s)
 	}
-	if len(s.pods(member.answers)) == 0 {
+	if len(s.podsWhere(member.reportsState)) == 0 {
 		return f
 	}
 	if sys.tellsRoles() && sys.collector != "redis-cluster" {
@@ -102,42 +104,43 @@ func (sys system) factsOf(s state, pods map[string]*facts.Pod) *facts.Facts {
 	return f
 }
 
-// tellsRoles is false for CloudNativePG, whose primary is known by a label.
+// tellsRoles reports whether the collector delivers the members' roles. That of CloudNativePG does not: its primary is known by a label.
 func (sys system) tellsRoles() bool { return sys.hasLeader && sys.collector != "prometheus" }
 
 func (sys system) memberOf(s state, index int, pod *facts.Pod) *facts.Member {
-	m, told := s.members[index], &facts.Member{Unknown: map[string]string{}}
+	m := s.members[index]
+	reported := &facts.Member{Unknown: map[string]string{}}
 	if sys.tellsVoters {
-		told.Voter = new(true)
+		reported.Voter = new(true)
 	}
-	if !m.answers() {
+	if !m.reportsState() {
 		silence := silenceOf(m, pod)
-		silence.Unanswered(told)
+		silence.Unanswered(reported)
 		if silence.Errs() {
-			told.Error = silence.Failure
+			reported.Error = silence.Failure
 		}
-		return told
+		return reported
 	}
-	told.Healthy = new(m.serves())
+	reported.Healthy = new(m.reportsHealthy())
 	if sys.tellsLag {
-		told.CaughtUp = new(m.hasCaughtUp())
+		reported.CaughtUp = new(m.hasCaughtUp())
 	}
 	if sys.tellsRoles() {
-		told.Role = facts.RoleFollower
+		reported.Role = facts.RoleFollower
 		if index == 0 && s.led {
-			told.Role = facts.RoleLeader
+			reported.Role = facts.RoleLeader
 		}
 	}
 	if sys.data == mayBeInMemory {
-		told.Persists = new(m.storage != inMemory)
+		reported.Persists = new(m.storage != inMemory)
 	}
 	if m.condition == diskFails {
-		told.DiskError = "no space left on device"
+		reported.DiskError = "no space left on device"
 	}
-	return told
+	return reported
 }
 
-// silenceOf returns what the collectors make of a member that does not tell its state.
+// silenceOf returns the collectors' result for a member that does not report its state.
 func silenceOf(m member, pod *facts.Pod) ask.Answer[any] {
 	switch m.condition {
 	case hung:
@@ -169,8 +172,8 @@ func (sys system) shardOf(s state) *facts.Shard {
 	return shard
 }
 
-// request returns what an operator would send for the step. The step is its last instance.
-func request(s state, st step, application decision.ApplicationRef) *decision.State {
+// requestFor returns the request that an operator would send for the step. The step is its last instance.
+func requestFor(s state, st step, application decision.ApplicationRef) *decision.State {
 	size := len(s.members)
 	existing := []facts.Range{{First: 0, Last: size - 1}}
 	r := &decision.State{
@@ -212,14 +215,16 @@ func wantedIndices(size int, st step) (wanted []facts.Range) {
 }
 
 func instanceOf(st step, progress decision.InstanceState) decision.Instance {
-	pod, operation := podName(st.index), stepKinds[st.kind].operation
+	pod := podName(st.index)
+	operation := stepKinds[st.kind].operation
 	i := decision.Instance{
 		Step:  decision.Step{Operation: string(operation) + "-" + pod, Type: operation, Stage: decision.StageRemove, Set: setName, Pod: pod, Index: st.index},
 		State: progress, WaitingSince: longAgo, StateSince: longAgo, KubernetesWouldWait: st.kind == unpromptedUpdate,
 	}
 	switch st.kind {
 	case drain:
-		i.Cause, i.Deadline = "eviction", now
+		i.Cause = "eviction"
+		i.Deadline = now
 	case scaleOut:
 		i.Stage = decision.StageAdd
 	}

@@ -28,7 +28,7 @@ const testTemplate = `%[1]s if {
 }
 `
 
-// testOf returns a Rego test that asks about the step, and expects what the rule says.
+// testOf returns a Rego test that evaluates the step, and expects the verdict that the rule requires.
 func (c checker) testOf(s state, b breach) string {
 	var lines strings.Builder
 	spec := c.specOf(s, b.step)
@@ -51,9 +51,9 @@ func (c checker) testOf(s state, b breach) string {
 	return fmt.Sprintf(testTemplate, testNames[b.rule], lines.String(), c.name, comparison)
 }
 
-// specOf returns the argument of testing.world that gives the same question as world.question.
+// specOf returns the argument of testing.world that gives the same input as fixture.inputFor.
 func (c checker) specOf(s state, st step) map[string]any {
-	r := request(s, st, decision.ApplicationRef{})
+	r := requestFor(s, st, decision.ApplicationRef{})
 	spec := map[string]any{
 		"application": setName, "policy": c.name, "operation": operationOf(&r.Instances[len(r.Instances)-1]), "pods": c.podSpecsOf(s, st),
 	}
@@ -109,15 +109,17 @@ func (c checker) podSpecsOf(s state, st step) map[string]any {
 	specs := map[string]any{}
 	for name, p := range c.podsOf(s) {
 		spec := map[string]any{"since": p.Since}
-		for key, differs := range map[string]bool{"stopped": p.Stopped, "ephemeral": p.Ephemeral} {
-			if differs {
-				spec[key] = true
-			}
+		if p.Stopped {
+			spec["stopped"] = true
 		}
-		for key, differs := range map[string]bool{"ready": !p.Ready, "wanted": st.kind == stop} {
-			if differs {
-				spec[key] = false
-			}
+		if p.Ephemeral {
+			spec["ephemeral"] = true
+		}
+		if !p.Ready {
+			spec["ready"] = false
+		}
+		if st.kind == stop {
+			spec["wanted"] = false
 		}
 		if len(p.Groups) > 0 {
 			spec["groups"] = p.Groups
@@ -127,7 +129,7 @@ func (c checker) podSpecsOf(s state, st step) map[string]any {
 	return specs
 }
 
-// regoOf writes a value on one line, with the spaces that opa fmt wants.
+// regoOf formats a value on one line, with the spaces that opa fmt writes.
 func regoOf(value any) string {
 	text, _ := json.MarshalIndent(value, "", "") //nolint:errcheck // the values are this package's own
 	return strings.NewReplacer(",\n", ", ", "\n", "").Replace(string(text))

@@ -12,7 +12,7 @@ import (
 )
 
 func init() {
-	reuse(reflect.TypeFor[*decision.Options](), encodeOptions)
+	registerReusing(reflect.TypeFor[*decision.Options](), encodeOptions)
 	shareEmpty(func(n *decision.Names) bool { return n.Count == 0 && len(n.Examples) == 0 })
 	shareEmpty(func(e *decision.ShardEffect) bool { return e.Count == 0 && len(e.Examples) == 0 })
 	shareLast[decision.TargetQuorum]()
@@ -27,7 +27,8 @@ func init() {
 // reused are the types whose encoders reuse terms. That is cheaper than to encode a selection. Only init writes it.
 var reused = map[reflect.Type]bool{}
 
-func reuse(t reflect.Type, e encoder) {
+// registerReusing sets the encoder of a type, and marks it as one that reuses terms.
+func registerReusing(t reflect.Type, e encoder) {
 	reused[t] = true
 	encoders.Store(t, e)
 }
@@ -39,9 +40,9 @@ func shareLast[T comparable]() {
 		term  *ast.Term
 	}
 	t := reflect.TypeFor[T]()
-	whole := plan(t, everything)
+	whole := newEncoder(t, everything)
 	var last atomic.Pointer[known]
-	reuse(t, func(v reflect.Value) *ast.Term {
+	registerReusing(t, func(v reflect.Value) *ast.Term {
 		given, ok := v.Addr().Interface().(*T)
 		if !ok {
 			return whole(v)
@@ -55,12 +56,12 @@ func shareLast[T comparable]() {
 	})
 }
 
-// shareEmpty uses one term for all empty lists of a type. A question about a healthy application has a dozen.
+// shareEmpty uses one term for all empty lists of a type. An input about a healthy application has a dozen.
 func shareEmpty[T any](isNone func(*T) bool) {
 	t := reflect.TypeFor[T]()
-	whole := plan(t, everything)
+	whole := newEncoder(t, everything)
 	none := whole(reflect.ValueOf(new(T)).Elem())
-	reuse(t, func(v reflect.Value) *ast.Term {
+	registerReusing(t, func(v reflect.Value) *ast.Term {
 		if list, ok := v.Addr().Interface().(*T); ok && isNone(list) {
 			return none
 		}
@@ -79,22 +80,22 @@ func encodeOptions(v reflect.Value) *ast.Term {
 	return ast.NewTerm(ast.MustInterfaceToValue(o.Checks))
 }
 
-// inputCache holds the terms that one application's questions share. Safe for concurrent use.
+// inputCache holds the terms that one application's inputs share. Safe for concurrent use.
 type inputCache struct {
 	mu sync.Mutex
-	// steps are the in-flight entries, which the questions of a batch share by pointer.
+	// steps are the in-flight entries, which the inputs of a batch share by pointer.
 	steps   map[*decision.InFlight]*ast.Term
 	history historyCache
-	// last is the latest question, and input its term. The query for an approval's parameters reuses the term.
+	// last is the latest input, and input its term. The query for an approval's parameters reuses the term.
 	last  *decision.Question
 	input ast.Object
 }
 
-// maxSteps bounds what is remembered; an application has rarely more than a few steps in flight.
+// maxSteps bounds inputCache.steps. An application rarely has more than a few steps in flight.
 const maxSteps = 4096
 
 var (
-	questionType = reflect.TypeFor[decision.Question]()
+	inputType = reflect.TypeFor[decision.Question]()
 
 	inFlightKey = ast.StringTerm("in_flight")
 	historyKey  = ast.StringTerm("history")
@@ -102,10 +103,11 @@ var (
 	approvedKey = ast.StringTerm("approved")
 )
 
-// again reuses the input of the latest question, which must not have changed. It encodes any other question.
-func (a *inputCache) again(q *decision.Question, s *scope) ast.Object {
+// lastInputOr returns the cached term if q is the latest input, which must not have changed since. Otherwise it encodes q.
+func (a *inputCache) lastInputOr(q *decision.Question, s *scope) ast.Object {
 	a.mu.Lock()
-	last, input := a.last, a.input
+	last := a.last
+	input := a.input
 	a.mu.Unlock()
 	if last == q {
 		return input
@@ -113,33 +115,36 @@ func (a *inputCache) again(q *decision.Question, s *scope) ast.Object {
 	return a.inputOf(q, s)
 }
 
-// wholeInput gives all of a question as the policy's input.
+// wholeInput encodes all of q, without any cache.
 func wholeInput(q *decision.Question) ast.Object {
 	return new(inputCache).inputOf(q, wholeScope())
 }
 
 func wholeScope() *scope {
-	return &scope{reads: everything, encode: encoderOf(questionType)}
+	return &scope{reads: everything, encode: encoderOf(inputType)}
 }
 
-// inputOf gives the question as the policy's input.
+// inputOf encodes the parts of q that the scope's rules can read.
 func (a *inputCache) inputOf(q *decision.Question, s *scope) ast.Object {
 	own := *q
-	own.InFlight, own.History = nil, nil
+	own.InFlight = nil
+	own.History = nil
 	all := s.encode(reflect.ValueOf(&own).Elem()).Value.(ast.Object)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(q.InFlight) > 0 && s.reads.has("in_flight") {
-		all.Insert(inFlightKey, a.inFlight(q.InFlight))
+	if len(q.InFlight) > 0 && s.reads.hasKey("in_flight") {
+		all.Insert(inFlightKey, a.inFlightTerm(q.InFlight))
 	}
-	if q.History != nil && s.reads.has("history") {
-		all.Insert(historyKey, a.history.term(q.History))
+	if q.History != nil && s.reads.hasKey("history") {
+		all.Insert(historyKey, a.history.historyTerm(q.History))
 	}
-	a.last, a.input = q, all
+	a.last = q
+	a.input = all
 	return all
 }
 
-func (a *inputCache) inFlight(steps map[string]*decision.InFlight) *ast.Term {
+// inFlightTerm returns the value of input.in_flight. The caller holds a.mu.
+func (a *inputCache) inFlightTerm(steps map[string]*decision.InFlight) *ast.Term {
 	pairs := make([][2]*ast.Term, 0, len(steps))
 	if a.steps == nil || len(a.steps) > maxSteps {
 		a.steps = map[*decision.InFlight]*ast.Term{}
@@ -147,7 +152,7 @@ func (a *inputCache) inFlight(steps map[string]*decision.InFlight) *ast.Term {
 	for pod, step := range steps {
 		term, ok := a.steps[step]
 		if !ok {
-			term = encode(step)
+			term = encodeTerm(step)
 			a.steps[step] = term
 		}
 		pairs = append(pairs, [2]*ast.Term{ast.StringTerm(pod), term})

@@ -1,0 +1,84 @@
+package engine
+
+import (
+	"context"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"assent.dev/assent/acm/internal/process/memory"
+)
+
+// wallClockFactor times the CPU limit bounds an evaluation in wall-clock time, for a busy machine.
+const wallClockFactor = 20
+
+// system is the real clock. Evaluations take real time, even when the rest of the ACM has a fake clock.
+var system = clock.RealClock{}
+
+// limiter cancels an evaluation that has used up its CPU time, or has grown the heap too much. Waiting on a busy machine does not count.
+// Go does not measure goroutines, so the evaluation locks its thread and measures that. OPA calls Cancelled at every step, on that
+// thread. Cancelled reads the thread's CPU time only after the timer has fired.
+type limiter struct {
+	// caller ends the evaluation too. To poll it is cheaper than to register with it.
+	caller  context.Context //nolint:containedctx // lives for one evaluation
+	began   time.Time
+	stopped atomic.Bool
+	maxCPU  time.Duration
+	// used returns the CPU time of the calling thread. before is its value at the start.
+	used   func() time.Duration
+	before time.Duration
+	// due is set when timer fires: Cancelled must then read the CPU time.
+	timer clock.Timer
+	due   atomic.Bool
+	// spent is true once the CPU time is used up.
+	spent bool
+	// The heap is watched from when the timer first fires until ended is closed. exceeded is set if it grew too much.
+	watched  atomic.Bool
+	ended    chan struct{}
+	exceeded atomic.Pointer[error]
+}
+
+// startLimiter locks the thread and begins to count its CPU time. The heap may grow by heap bytes. The same goroutine must call close.
+func startLimiter(ctx context.Context, maxCPU time.Duration, used func() time.Duration, heap uint64) *limiter {
+	runtime.LockOSThread()
+	b := &limiter{caller: ctx, began: system.Now(), maxCPU: maxCPU, used: used, before: used(), ended: make(chan struct{})}
+	b.timer = system.AfterFunc(min(maxCPU, memory.Interval), func() {
+		b.due.Store(true)
+		if b.watched.Swap(true) {
+			return
+		}
+		if err := memory.Watch(b.ended, heap); err != nil {
+			b.exceeded.Store(&err)
+			b.Cancel()
+		}
+	})
+	return b
+}
+
+// close stops the measuring and unlocks the thread.
+func (b *limiter) close() {
+	b.timer.Stop()
+	close(b.ended)
+	runtime.UnlockOSThread()
+}
+
+// Cancel ends the evaluation for another reason. Any goroutine may call it.
+func (b *limiter) Cancel() { b.stopped.Store(true) }
+
+// Cancelled reports whether the evaluation must stop. OPA calls it at every step.
+func (b *limiter) Cancelled() bool {
+	if b.due.Load() {
+		b.due.Store(false)
+		left := b.maxCPU - (b.used() - b.before)
+		b.spent = left <= 0
+		left = min(left, wallClockFactor*b.maxCPU-system.Since(b.began))
+		if left > 0 {
+			b.timer.Reset(left)
+		} else {
+			b.Cancel()
+		}
+	}
+	return b.stopped.Load() || b.caller.Err() != nil
+}
