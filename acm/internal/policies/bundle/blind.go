@@ -11,7 +11,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/storage/inmem"
 )
 
-// blindRules ask the policy in the worlds of testing.blind, where facts are unknown. They list the approved steps.
+// blindRules evaluate the policy in the fixtures of testing.blind, where facts are unknown. They list the approved steps.
 const blindRules = `package acm.blind
 
 import data.acm.testing
@@ -24,30 +24,30 @@ approved contains concat("/", [object.get(w.input, ["operation", k], "any") | so
 }
 `
 
-// askBlind gives the module of blindRules; none when the library has no such worlds.
-func (l *Library) askBlind(policy string) (map[string]*ast.Module, error) {
+// blindModule returns the module of blindRules, or nil if the library has no testing.blind.
+func (l *Library) blindModule(policy string) (map[string]*ast.Module, error) {
 	for _, m := range l.testing {
 		for _, r := range m.Rules {
 			if ruleName(r) != "blind" {
 				continue
 			}
-			asking, err := parse("blind.rego", fmt.Appendf(nil, blindRules, policy))
+			asking, err := parseRego("blind.rego", fmt.Appendf(nil, blindRules, policy))
 			return map[string]*ast.Module{"blind.rego": asking}, err
 		}
 	}
 	return nil, nil
 }
 
-// blindApprovals warns when a policy approves though nothing is known. Usually the author forgot that a rule over a
-// missing fact is silent. The compiler must hold the module of askBlind.
+// blindApprovals returns a warning if the policy approves although no fact is known. Usually the author forgot that a rule over a missing
+// fact does not fire. The compiler must hold the result of blindModule.
 func (g Gate) blindApprovals(ctx context.Context, b *Bundle, compiler *ast.Compiler) (Problems, error) {
 	approved := DataRef("acm", "blind", "approved")
 	if len(compiler.GetRules(approved)) == 0 {
 		return nil, nil
 	}
-	limited, taken := g.metered(ctx, nil)
-	defer taken.stop(nil)
-	found, err := rego.New(rego.Query(approved.String()), rego.Compiler(compiler), rego.Store(inmem.NewFromObject(b.allData)), rego.QueryTracer(taken)).Eval(limited)
+	limited, steps := g.withStepLimit(ctx, nil)
+	defer steps.stop(nil)
+	found, err := rego.New(rego.Query(approved.String()), rego.Compiler(compiler), rego.Store(inmem.NewFromObject(b.allData)), rego.QueryTracer(steps)).Eval(limited)
 	err = cmp.Or(context.Cause(limited), err)
 	switch {
 	case ctx.Err() != nil:
@@ -58,9 +58,9 @@ func (g Gate) blindApprovals(ctx context.Context, b *Bundle, compiler *ast.Compi
 	if len(found) == 0 {
 		return nil, nil
 	}
-	steps, _ := found[0].Expressions[0].Value.([]any)
-	if len(steps) == 0 {
+	approvedSteps, _ := found[0].Expressions[0].Value.([]any)
+	if len(approvedSteps) == 0 {
 		return nil, nil
 	}
-	return Problems{problemAt(b.declared("approve")[0].Location, "approves when nothing can be known (%s); %s", strings.Join(texts(steps), ", "), usualApprove)}, nil
+	return Problems{problemAt(b.rulesNamed("approve")[0].Location, "approves when nothing can be known (%s); %s", strings.Join(unquotedTexts(approvedSteps), ", "), usualApprove)}, nil
 }

@@ -29,7 +29,7 @@ func Build(out io.Writer, dir string, key SigningKey) error {
 	if err != nil {
 		return err
 	}
-	b, err := opa.NewCustomReader(opa.NewDirectoryLoader(base).WithFilter(leftOut(base))).
+	b, err := opa.NewCustomReader(opa.NewDirectoryLoader(base).WithFilter(excludeFromBuild(base))).
 		WithSkipBundleVerification(true).
 		WithProcessAnnotations(true).
 		WithRegoVersion(ast.RegoV1).
@@ -58,12 +58,12 @@ func Build(out io.Writer, dir string, key SigningKey) error {
 	return nil
 }
 
-// checkSource refuses an ambiguous manifest or data file, and gives the folder's resolved path.
+// checkSource rejects an ambiguous manifest or data file, and returns the folder's resolved path.
 func checkSource(dir string) (string, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return "", fmt.Errorf("%s is a file; want the folder of a bundle", dir)
 	}
-	base, err := resolve(dir)
+	base, err := resolveMount(dir)
 	if err != nil {
 		return "", err
 	}
@@ -93,9 +93,9 @@ func checkSource(dir string) (string, error) {
 	return base, nil
 }
 
-// leftOut tells which files and folders below base are not built: tests, their data, earlier signatures, and hidden
-// folders, which are not read from a plain folder either.
-func leftOut(base string) func(string, fs.FileInfo, int) bool {
+// excludeFromBuild returns a filter that matches the files and folders below base that are not built: tests, their data, earlier
+// signatures, and hidden folders, which are not read from a plain folder either.
+func excludeFromBuild(base string) func(string, fs.FileInfo, int) bool {
 	return func(file string, info fs.FileInfo, _ int) bool {
 		name := filepath.Base(file)
 		if info.IsDir() {

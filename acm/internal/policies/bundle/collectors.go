@@ -9,18 +9,18 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// configurable is what a collector can tell from its settings alone.
-type configurable struct {
-	// check refuses settings that are wrong for sure.
+// settingsChecker has the functions that analyze one collector's settings without running the collector.
+type settingsChecker struct {
+	// check returns an error for settings that are certainly wrong.
 	check func(settings map[string]any) error
-	// doubts lists settings that a server may refuse. Each text begins with the setting's path.
-	doubts func(settings map[string]any) []string
-	// raw and member give the names below data.facts.raw.<collector>, and the fields of a member.
+	// warnings lists settings that a server may reject. Each text begins with the setting's path.
+	warnings func(settings map[string]any) []string
+	// raw and member return the names below data.facts.raw.<collector>, and the fields of a member.
 	raw, member func(settings map[string]any) *facts.Shape
 }
 
-// collectors are all that this ACM has. A collector without settings is nil.
-var collectors = map[string]*configurable{
+// collectors has every collector of this ACM. The entry of a collector without settings is nil.
+var collectors = map[string]*settingsChecker{
 	"elasticsearch": nil,
 	"etcd":          nil,
 	"galera":        nil,
@@ -45,23 +45,23 @@ var collectors = map[string]*configurable{
 // Collectors lists the names that a manifest may declare.
 func Collectors() []string { return sortedKeys(collectors) }
 
-// AsksASystem says whether a collector speaks one database's protocol with the application's own pods. No settings tell it what to
-// send, or where.
+// AsksASystem reports whether a collector speaks one database's protocol with the application's own pods. Such a collector has no
+// settings that could change what it sends, or where.
 func AsksASystem(collector string) bool {
 	settings, known := collectors[collector]
 	return known && settings == nil && collector != facts.Kubernetes
 }
 
-// AsksMembers is false for the collectors that ask only the API server.
+// AsksMembers reports whether a collector queries anything but the API server.
 func AsksMembers(collector string) bool {
 	return collector != facts.Kubernetes && collector != objects.Name
 }
 
-// doubts lists settings that a server may refuse. Each text begins with the path in the manifest.
-func (m Manifest) doubts() (all []string) {
+// settingsWarnings lists settings that a server may reject. Each text begins with the path in the manifest.
+func (m Manifest) settingsWarnings() (all []string) {
 	for _, name := range sortedKeys(m.Collectors) {
 		if c := collectors[name]; c != nil {
-			for _, doubt := range c.doubts(m.Collectors[name].Given()) {
+			for _, doubt := range c.warnings(m.Collectors[name].Given()) {
 				all = append(all, "metadata.assent.collectors."+name+".settings."+doubt)
 			}
 		}
@@ -69,7 +69,7 @@ func (m Manifest) doubts() (all []string) {
 	return all
 }
 
-// rawShape is what the manifest gives below data.facts.raw.<collector>, or nil if that is unknown.
+// rawShape returns the names that exist below data.facts.raw.<collector>, or nil if they are unknown.
 func (m Manifest) rawShape(collector string) *facts.Shape {
 	if collectors[collector] == nil || m.Collectors[collector].Settings == nil {
 		return nil
@@ -77,7 +77,7 @@ func (m Manifest) rawShape(collector string) *facts.Shape {
 	return collectors[collector].raw(m.Collectors[collector].Given())
 }
 
-// MissingRaw says why a path below data.facts.raw is never there; empty if it may be. A key in braces stands for any.
+// MissingRaw returns why a path below data.facts.raw never exists, or "" if it may. A key in braces matches any key.
 func (m Manifest) MissingRaw(path string) string {
 	keys := strings.Split(strings.NewReplacer("{pod}", "", "{subject}", "").Replace(path), ".")
 	if _, declared := m.Collectors[keys[0]]; !declared {
@@ -89,8 +89,8 @@ func (m Manifest) MissingRaw(path string) string {
 	return ""
 }
 
-// memberShape is the fields that members will have, or nil if that is unknown. The collector of a system, such as etcd,
-// may fill in any field.
+// memberShape returns the fields that members will have, or nil if they are unknown. The collector of a system, such as etcd, may fill in
+// any field.
 func (m Manifest) memberShape() *facts.Shape {
 	all := facts.ShapeOf("unknown")
 	for _, name := range sortedKeys(m.Collectors) {
@@ -109,7 +109,7 @@ func (m Manifest) memberShape() *facts.Shape {
 	return all
 }
 
-// Gives says whether a collector may give "shards", the "election", or a field of the members.
+// Gives reports whether a collector may deliver the fact: "shards", "election", or a field of the members.
 func (m Manifest) Gives(fact string) bool {
 	for name, c := range m.Collectors {
 		switch {

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// mergeData lays every data file at the path of its folder, as OPA does, and refuses what lies outside the roots.
-// The error is a Problems.
+// mergeData merges all data files, each at the path of its folder, as OPA does. It rejects data outside the roots. The error is a
+// Problems.
 func mergeData(name string, files map[string][]byte, roots [][]string) (map[string]any, error) {
 	merged := map[string]any{}
 	for _, rel := range sortedKeys(files) {
@@ -27,12 +27,12 @@ func mergeData(name string, files map[string][]byte, roots [][]string) (map[stri
 		if dir := path.Dir(rel); dir != "." {
 			at = splitPath(dir)
 		}
-		obj := atPath(doc, at)
+		obj := nestAtPath(doc, at)
 		if obj == nil {
 			return nil, problemsIn(file, "want an object at the top")
 		}
-		if outside := outsideOf(roots, nil, obj); outside != "" {
-			return nil, misplaced(file, files[rel], at, outside, roots[0])
+		if outside := firstPathOutside(roots, nil, obj); outside != "" {
+			return nil, misplacedDataProblem(file, files[rel], at, outside, roots[0])
 		}
 		if clash := mergeInto(merged, obj, nil); clash != "" {
 			return nil, problemsIn(file, "data at %s is also given by another file", clash)
@@ -41,12 +41,14 @@ func mergeData(name string, files map[string][]byte, roots [][]string) (map[stri
 	return merged, nil
 }
 
-// misplaced says how to bring data under the root. What is outside is a key of the file, or one of the folders that it lies in.
-func misplaced(file string, raw []byte, folder []string, outside string, root []string) Problems {
-	keys, want := strings.Split(outside, "/"), strings.Join(root, "/")
+// misplacedDataProblem returns the problem for data outside the roots, with how to move it. outside is the path of a key in the file, or
+// of a folder that the file lies in.
+func misplacedDataProblem(file string, raw []byte, folder []string, outside string, root []string) Problems {
+	keys := strings.Split(outside, "/")
+	want := strings.Join(root, "/")
 	if len(keys) > len(folder) {
 		return Problems{{File: file, Line: LineOf(raw, keys[len(folder):]), Message: fmt.Sprintf(
-			"data at %s is not under the manifest's root %s; write: %s", outside, want, frame(root[min(len(folder), len(root)):]))}}
+			"data at %s is not under the manifest's root %s; write: %s", outside, want, exampleDataJSON(root[min(len(folder), len(root)):]))}}
 	}
 	if strings.HasSuffix(outside, testFolderSuffix) {
 		want += testFolderSuffix
@@ -54,8 +56,8 @@ func misplaced(file string, raw []byte, folder []string, outside string, root []
 	return problemsIn(file, "the folder %s is not under the manifest's roots; name it %s, or remove it", outside, want)
 }
 
-// frame is the JSON around a bundle's thresholds.
-func frame(root []string) string {
+// exampleDataJSON returns the JSON that must surround a bundle's thresholds, for a message.
+func exampleDataJSON(root []string) string {
 	text := `{"config": {"checks": ...}}`
 	for _, key := range slices.Backward(root) {
 		text = fmt.Sprintf("{%q: %s}", key, text)
@@ -63,27 +65,30 @@ func frame(root []string) string {
 	return text
 }
 
-func outsideOf(roots [][]string, at []string, doc map[string]any) string {
+// firstPathOutside returns the first path in doc that is not under a root, or "". at is the path of doc.
+func firstPathOutside(roots [][]string, at []string, doc map[string]any) string {
 	for _, k := range sortedKeys(doc) {
 		here := append(append([]string{}, at...), k)
-		if anyWithin(here, roots) {
+		if isUnderAnyRoot(here, roots) {
 			continue
 		}
 		below, isObject := doc[k].(map[string]any)
-		if !isObject || !slices.ContainsFunc(roots, func(root []string) bool { return within(root, here) }) {
+		if !isObject || !slices.ContainsFunc(roots, func(root []string) bool { return isAtOrUnder(root, here) }) {
 			return strings.Join(here, "/")
 		}
-		if outside := outsideOf(roots, here, below); outside != "" {
+		if outside := firstPathOutside(roots, here, below); outside != "" {
 			return outside
 		}
 	}
 	return ""
 }
 
-func anyWithin(p []string, roots [][]string) bool {
-	return slices.ContainsFunc(roots, func(root []string) bool { return within(p, root) })
+// isUnderAnyRoot reports whether the path lies at or under one of the roots.
+func isUnderAnyRoot(p []string, roots [][]string) bool {
+	return slices.ContainsFunc(roots, func(root []string) bool { return isAtOrUnder(p, root) })
 }
 
+// mergeInto merges objects recursively. It returns the first path at which both sides have a value that is not an object, or "".
 func mergeInto(into, from map[string]any, at []string) (clash string) {
 	for _, k := range sortedKeys(from) {
 		here := append(append([]string{}, at...), k)
@@ -104,8 +109,8 @@ func mergeInto(into, from map[string]any, at []string) (clash string) {
 	return ""
 }
 
-// below gives the part of doc at path as a document of its own, still at that path; empty when there is nothing.
-func below(doc map[string]any, at []string) map[string]any {
+// subtreeAt returns a document that has only the part of doc at a path, still at that path. It has no values if nothing is there.
+func subtreeAt(doc map[string]any, at []string) map[string]any {
 	if len(at) == 0 {
 		return doc
 	}
@@ -113,10 +118,10 @@ func below(doc map[string]any, at []string) map[string]any {
 	if !ok {
 		return map[string]any{}
 	}
-	return map[string]any{at[0]: below(child, at[1:])}
+	return map[string]any{at[0]: subtreeAt(child, at[1:])}
 }
 
-// objectIn gives the object at a path of decoded JSON, or nil.
+// objectIn returns the object at a path of decoded JSON, or nil.
 func objectIn(doc any, path ...string) map[string]any {
 	object, _ := doc.(map[string]any)
 	for _, key := range path {
@@ -125,7 +130,7 @@ func objectIn(doc any, path ...string) map[string]any {
 	return object
 }
 
-// Config is data.apps.<policy>.config, or nil.
+// Config returns data.apps.<policy>.config, or nil.
 func (b *Bundle) Config() any { return objectIn(b.Data, b.Manifest.Roots[0]...)["config"] }
 
 // eachChecks visits "checks" in the config and in each override, with its path in data.json.
@@ -138,23 +143,27 @@ func (b *Bundle) eachChecks(visit func(at string, checks map[string]any)) {
 	}
 }
 
-// wholeThresholds makes 1.0 a 1 for the library's checks, which print counts with %d. The bundle's own stay as its rules expect them.
-func (b *Bundle) wholeThresholds() {
+// normalizeThresholds turns 1.0 into 1 for the library's checks, which print counts with %d. The bundle's own thresholds stay as its
+// rules expect them.
+func (b *Bundle) normalizeThresholds() {
 	b.eachChecks(func(_ string, checks map[string]any) {
 		for name, options := range checks {
 			if name != "own" {
-				wholeNumbers(objectIn(options))
+				normalizeIntegers(objectIn(options))
 			}
 		}
 	})
 }
 
-func wholeNumbers(object map[string]any) {
+// normalizeIntegers rewrites each number without a fraction as an integer, recursively and in place.
+func normalizeIntegers(object map[string]any) {
 	for key, value := range object {
 		number, _ := value.(json.Number)
-		if f, err := number.Float64(); err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53 {
+		f, err := number.Float64()
+		isInteger := err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53
+		if isInteger {
 			object[key] = json.Number(strconv.FormatInt(int64(f), 10))
 		}
-		wholeNumbers(objectIn(value))
+		normalizeIntegers(objectIn(value))
 	}
 }

@@ -19,16 +19,16 @@ import (
 )
 
 const (
-	// maxDownload bounds all replies of one download together, each counted with replyCost more.
+	// maxDownload bounds all replies of one download together. Each reply counts as its size plus replyCost.
 	maxDownload = 2 << 20
 	replyCost   = 16 << 10
 )
 
 // Remote is a bundle in an OCI registry or on a bundle server.
 type Remote struct {
-	// Name is what problems call it.
+	// Name identifies the bundle in problems.
 	Name string
-	// OCI or URL is where it is. Digest is that of the file at URL, or empty.
+	// OCI or URL is the bundle's location. Digest is the expected digest of the file at URL, or empty.
 	OCI, URL, Digest string
 	// Login goes to the Origin, and to the token service that a registry names. It follows no redirect to another origin.
 	Login auth.Credential
@@ -36,7 +36,7 @@ type Remote struct {
 	Transport http.RoundTripper
 }
 
-// Origin is the server that has the bundle. The error is a Problems.
+// Origin returns the scheme and host of the server that has the bundle. The error is a Problems.
 func (r Remote) Origin() (*url.URL, error) {
 	if r.URL != "" {
 		u, err := url.Parse(r.URL)
@@ -45,14 +45,15 @@ func (r Remote) Origin() (*url.URL, error) {
 		}
 		return &url.URL{Scheme: u.Scheme, Host: u.Host}, nil
 	}
-	ref, plain, err := r.reference()
+	ref, plain, err := r.parseReference()
 	if plain {
 		return &url.URL{Scheme: "http", Host: ref.Host()}, err
 	}
 	return &url.URL{Scheme: "https", Host: ref.Host()}, err
 }
 
-func (r Remote) reference() (_ registry.Reference, plainHTTP bool, _ error) {
+// parseReference parses r.OCI. plainHTTP is true if it begins with http://.
+func (r Remote) parseReference() (_ registry.Reference, plainHTTP bool, _ error) {
 	text, plainHTTP := strings.CutPrefix(strings.TrimPrefix(strings.TrimPrefix(r.OCI, "oci://"), "https://"), "http://")
 	ref, err := registry.ParseReference(text)
 	if err != nil || ref.Reference == "" {
@@ -61,35 +62,37 @@ func (r Remote) reference() (_ registry.Reference, plainHTTP bool, _ error) {
 	return ref, plainHTTP, nil
 }
 
-// Pinned says whether the content can never change.
+// Pinned reports whether the bundle is named by a digest, so that its content can never change.
 func (r Remote) Pinned() bool { return r.Digest != "" || strings.Contains(r.OCI, "@") }
 
-// Download fetches the bundle, and does not verify its signature. A Problems says that the source has a wrong bundle, any other error
-// that it is down.
+// Download fetches the bundle, and does not verify its signature. The error is a Problems if the source has an invalid bundle. Any other
+// error means that the source is unavailable.
 func (r Remote) Download(ctx context.Context) (c *Content, err error) {
 	client := &auth.Client{
 		Client: &http.Client{Transport: &boundedReplies{Remote: r}}, Cache: auth.NewCache(),
-		BlockedRealmPrefixes: []netip.Prefix{}, // Transport allows only what is listed, and asks no DNS about the rest
+		BlockedRealmPrefixes: []netip.Prefix{}, // Transport allows only listed addresses, and makes no DNS lookup for others
 	}
 	if r.OCI != "" {
-		c, err = r.pull(ctx, client)
+		c, err = r.pullFromRegistry(ctx, client)
 	} else {
-		c, err = r.get(ctx, client)
+		c, err = r.downloadTarball(ctx, client)
 	}
 	if problems, is := errors.AsType[Problems](err); is {
 		return nil, problems
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", r.Name, err)
 	}
 	return c, nil
 }
 
-func (r Remote) get(ctx context.Context, client *auth.Client) (*Content, error) {
+// downloadTarball fetches the bundle at r.URL, and checks its digest.
+func (r Remote) downloadTarball(ctx context.Context, client *auth.Client) (*Content, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.URL, nil)
 	if err != nil {
 		return nil, err
 	}
-	do := client.Do // with an Authorization header it answers no challenge, and drops the header on a redirect
+	do := client.Do // with an Authorization header, auth.Client answers no challenge, and drops the header on a redirect
 	switch {
 	case r.Login.Username != "":
 		request.SetBasicAuth(r.Login.Username, r.Login.Password)
@@ -103,7 +106,8 @@ func (r Remote) get(ctx context.Context, client *auth.Client) (*Content, error) 
 		return nil, fmt.Errorf("request failed: %w", err)
 	}
 	body, err := io.ReadAll(response.Body)
-	switch has := fmt.Sprintf("sha256:%x", sha256.Sum256(body)); {
+	has := fmt.Sprintf("sha256:%x", sha256.Sum256(body))
+	switch {
 	case err != nil:
 		return nil, err
 	case response.StatusCode != http.StatusOK:
@@ -120,7 +124,7 @@ type boundedReplies struct {
 	read atomic.Int64
 }
 
-// RoundTrip leaves no connection open.
+// RoundTrip reads the whole reply and closes it, so that no connection stays open. It also checks the digest of a pinned manifest.
 func (t *boundedReplies) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.Transport.RoundTrip(request)
 	if err != nil {
@@ -134,7 +138,9 @@ func (t *boundedReplies) RoundTrip(request *http.Request) (*http.Response, error
 		return nil, t.tooLarge()
 	}
 	_, pinned, _ := strings.Cut(t.OCI, "@")
-	if has := response.Header.Get("Docker-Content-Digest"); pinned != "" && strings.HasSuffix(request.URL.Path, "/manifests/"+pinned) && has != "" && has != pinned {
+	has := response.Header.Get("Docker-Content-Digest")
+	isPinnedManifest := pinned != "" && strings.HasSuffix(request.URL.Path, "/manifests/"+pinned)
+	if isPinnedManifest && has != "" && has != pinned {
 		return nil, problemsIn(t.Name, "the registry answers with digest %.80q, want %s", has, pinned)
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))

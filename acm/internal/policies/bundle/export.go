@@ -15,7 +15,7 @@ import (
 
 // An exported Policy is a folder that opa test takes as it is.
 const (
-	// ExportFolder has what is no part of the bundle. OPA reads hidden folders, and the ACM does not.
+	// ExportFolder holds the files that are not part of the bundle. OPA reads hidden folders, and the ACM does not.
 	ExportFolder = ".assent"
 	// extendedFolder has the rules that the Policy extends.
 	extendedFolder = "extends"
@@ -23,7 +23,7 @@ const (
 	ownTests       = "policy" + testSuffix
 )
 
-// firstTests are for a Policy without tests. They stay out of it until somebody edits them.
+// firstTests are exported for a Policy without tests. They are not imported into the Policy until somebody edits them.
 const firstTests = `# The Policy has no tests yet. If you edit this file, it becomes its spec.tests.
 test_options if acm.option_errors(data.apps.%[1]s.config) == set()
 
@@ -35,7 +35,7 @@ test_never_approves_blind if {
 }
 `
 
-// TestLibrary are the library's rules and test helpers, by their paths in an exported folder. Its own tests are left out.
+// TestLibrary returns the library's rules and test helpers, by their paths in an exported folder. The library's own tests are left out.
 func TestLibrary(library fs.FS) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	return files, fs.WalkDir(library, ".", func(name string, _ fs.DirEntry, err error) error {
@@ -50,7 +50,8 @@ func TestLibrary(library fs.FS) (map[string][]byte, error) {
 	})
 }
 
-// Exported are the files of a folder for a bundle with an extension. It compiles nothing, so that a Policy with a mistake can be debugged.
+// Exported returns the files of an exported folder for the bundle with an extension. It compiles nothing, so that a Policy with a mistake
+// can be debugged.
 func (c *Content) Exported(ctx context.Context, e Extension) (map[string][]byte, error) {
 	base, err := c.Uncompiled()
 	if err != nil {
@@ -74,27 +75,31 @@ func (c *Content) Exported(ctx context.Context, e Extension) (map[string][]byte,
 		case strings.HasSuffix(rel, regoSuffix):
 			files[path.Join(extendedFolder, strings.TrimPrefix(rel, c.Name+"/"))] = raw
 		default:
-			if files[rel], err = indented(json.RawMessage(raw)); err != nil {
+			files[rel], err = indentedJSON(json.RawMessage(raw))
+			if err != nil {
 				return nil, err
 			}
 		}
 	}
-	files[ownRules], files[ownTests] = b.withHeader(inlineRules, e.Rego), b.withHeader(inlineTests, e.Tests)
+	files[ownRules] = b.withHeader(inlineRules, e.Rego)
+	files[ownTests] = b.withHeader(inlineTests, e.Tests)
 	rel, collected, err := whole.CollectedFile(ctx)
 	if err != nil {
 		return nil, InSpec(ProblemsOf(err))
-	} else if rel != "" {
+	}
+	if rel != "" {
 		files[rel] = collected
 	}
 	return files, nil
 }
 
-func indented(value any) ([]byte, error) {
+// indentedJSON encodes a value for people to edit: indented, and without HTML escapes.
+func indentedJSON(value any) ([]byte, error) {
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")
-	if raw, is := value.(json.RawMessage); is { // it may have escapes that nobody wants to read
+	if raw, is := value.(json.RawMessage); is { // decoded first, since it may have HTML escapes
 		if err := util.UnmarshalJSON(raw, &value); err != nil {
 			return nil, err
 		}
@@ -103,7 +108,7 @@ func indented(value any) ([]byte, error) {
 	return text.Bytes(), err
 }
 
-// withHeader writes out the package line and the imports that a Policy's field may leave out.
+// withHeader returns the text of a Policy's field with the package line and the imports that the field may leave out.
 func (b *Bundle) withHeader(file, text string) []byte {
 	if packageLine.MatchString(text) {
 		return []byte(text)
@@ -115,8 +120,11 @@ func (b *Bundle) withHeader(file, text string) []byte {
 	var imports []string
 	if m, err := b.parseFile(file, []byte(text)); err == nil {
 		for _, i := range m.Imports {
-			if i.Location == m.Package.Location {
-				imports = append(imports, strings.TrimSuffix("import "+i.Path.String()+" as "+string(i.Alias), " as "+path.Ext(i.Path.String())[1:])+"\n")
+			addedByParser := i.Location == m.Package.Location
+			if addedByParser {
+				line := "import " + i.Path.String() + " as " + string(i.Alias)
+				redundantAlias := " as " + path.Ext(i.Path.String())[1:]
+				imports = append(imports, strings.TrimSuffix(line, redundantAlias)+"\n")
 			}
 		}
 	}

@@ -9,14 +9,14 @@ import (
 
 // WatchOnly has the manager hear only these events, as on a file system that names them otherwise.
 func (m *Manager) WatchOnly(events <-chan fsnotify.Event) {
-	m.watch = func() (*watcher, error) {
+	m.newWatch = func() (*watcher, error) {
 		return &watcher{events: events, errors: make(chan error), add: func(string) error { return nil }, close: func() error { return nil }}, nil
 	}
 }
 
 // AfterWatching calls the function each time that the manager has begun to watch a directory, or tried to.
 func (m *Manager) AfterWatching(then func()) {
-	m.watch = func() (*watcher, error) {
+	m.newWatch = func() (*watcher, error) {
 		w, err := newWatcher()
 		if err != nil {
 			return nil, err
@@ -32,7 +32,7 @@ func (m *Manager) AfterWatching(then func()) {
 
 // WatchNothing has the system refuse to tell of changes, at once or for each directory.
 func (m *Manager) WatchNothing(err error, atOnce bool) {
-	m.watch = func() (*watcher, error) {
+	m.newWatch = func() (*watcher, error) {
 		if atOnce {
 			return nil, err
 		}

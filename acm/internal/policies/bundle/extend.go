@@ -22,7 +22,7 @@ const (
 
 // Extension is what a Policy adds to a bundle.
 type Extension struct {
-	// Name begins the revision.
+	// Name is the prefix of the revision.
 	Name string
 	// These are JSON objects, or empty.
 	Checks, Collectors, Groups, Recordings []byte
@@ -31,7 +31,7 @@ type Extension struct {
 	Rego, Tests string
 }
 
-// Extended is the bundle with the extension. The bundle's tests are left out: they are about its own thresholds.
+// Extended returns the content of the bundle with the extension. The bundle's tests are left out: they assume its own thresholds.
 func (l *Loaded) Extended(e Extension) (*Content, error) {
 	c := &Content{Files: map[string][]byte{}}
 	for rel, raw := range l.Content.Files {
@@ -39,12 +39,14 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 			c.Files[path.Join(l.Content.Name, rel)] = raw
 		}
 	}
-	for name, text := range map[string]string{inlineRules: e.Rego, inlineTests: e.Tests} {
-		if text != "" {
-			c.Files[name] = []byte(text)
-		}
+	if e.Rego != "" {
+		c.Files[inlineRules] = []byte(e.Rego)
 	}
-	if e.Rego == "" && e.Tests == "" && len(e.Collectors)+len(e.Groups)+len(e.Recordings) == 0 && l.Bundle.Compiler != nil {
+	if e.Tests != "" {
+		c.Files[inlineTests] = []byte(e.Tests)
+	}
+	onlyThresholds := e.Rego == "" && e.Tests == "" && len(e.Collectors)+len(e.Groups)+len(e.Recordings) == 0
+	if onlyThresholds && l.Bundle.Compiler != nil {
 		c.sameRules = l.Bundle
 	}
 	if e.Tests != "" && l.isShipped() {
@@ -57,27 +59,27 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 	}
 	root := l.Bundle.Manifest.Root
 	manifest["revision"], manifest["roots"] = e.Name, []string{root, root + testFolderSuffix}
-	manifest, err1 := overlaid(manifest, e.Collectors, "metadata", "assent", "collectors")
-	manifest, err2 := overlaid(manifest, e.Groups, "metadata", "assent", "groups")
-	data, err3 := overlaid(l.Bundle.Data, e.Checks, rootParent, l.Bundle.Manifest.Policy, "config", "checks")
-	data, err4 := withOverrides(data, e.Overrides, rootParent, l.Bundle.Manifest.Policy, "config", "overrides")
+	manifest, err1 := mergeObjectAt(manifest, e.Collectors, "metadata", "assent", "collectors")
+	manifest, err2 := mergeObjectAt(manifest, e.Groups, "metadata", "assent", "groups")
+	data, err3 := mergeObjectAt(l.Bundle.Data, e.Checks, rootParent, l.Bundle.Manifest.Policy, "config", "checks")
+	data, err4 := appendOverridesAt(data, e.Overrides, rootParent, l.Bundle.Manifest.Policy, "config", "overrides")
 	if err := cmp.Or(err1, err2, err3, err4, checkRecordings(e.Recordings)); err != nil {
 		return nil, err
 	}
 	if len(e.Recordings) > 0 {
-		c.Files[l.Bundle.Manifest.testData(recordingsKey)] = e.Recordings
+		c.Files[l.Bundle.Manifest.testDataFile(recordingsKey)] = e.Recordings
 	}
 	c.Files[manifestName], err1 = json.Marshal(manifest)
 	c.Files[dataName], err2 = json.Marshal(data)
-	c.Digest = digest(c.Files)
+	c.Digest = digestOfFiles(c.Files)
 	return c, cmp.Or(err1, err2)
 }
 
-// OnlyThresholds says whether nothing but thresholds differs from a compiled bundle. Then it has no program of a team.
+// OnlyThresholds reports whether only thresholds differ from a compiled bundle. The content then has no Rego or jq of a team.
 func (c *Content) OnlyThresholds() bool { return c.sameRules != nil }
 
-// overlaid is a document with a JSON object merged in at a path.
-func overlaid(doc map[string]any, raw []byte, at ...string) (map[string]any, error) {
+// mergeObjectAt returns doc with the JSON object raw merged in at a path. doc is not changed.
+func mergeObjectAt(doc map[string]any, raw []byte, at ...string) (map[string]any, error) {
 	if len(raw) == 0 {
 		return doc, nil
 	}
@@ -85,11 +87,11 @@ func overlaid(doc map[string]any, raw []byte, at ...string) (map[string]any, err
 	if err := util.UnmarshalJSON(raw, &over); err != nil {
 		return nil, problemsIn("spec."+at[len(at)-1], "want an object")
 	}
-	return Merge(doc, atPath(over, at)), nil
+	return Merge(doc, nestAtPath(over, at)), nil
 }
 
-// withOverrides is a document whose list at a path has further entries.
-func withOverrides(doc map[string]any, raw []byte, at ...string) (map[string]any, error) {
+// appendOverridesAt returns doc with the entries of the JSON list raw appended to its list at a path. doc is not changed.
+func appendOverridesAt(doc map[string]any, raw []byte, at ...string) (map[string]any, error) {
 	if len(raw) == 0 {
 		return doc, nil
 	}
@@ -98,17 +100,18 @@ func withOverrides(doc map[string]any, raw []byte, at ...string) (map[string]any
 		return nil, problemsIn("spec.overrides", "want a list such as [{match: {type: disruption}, checks: {pace: false}}]")
 	}
 	own, _ := objectIn(doc, at[:len(at)-1]...)[at[len(at)-1]].([]any)
-	return Merge(doc, atPath(slices.Concat([]any{}, own, added), at)), nil
+	return Merge(doc, nestAtPath(slices.Concat([]any{}, own, added), at)), nil
 }
 
-func atPath(value any, at []string) map[string]any {
+// nestAtPath wraps a value in one object for each key of the path. It returns nil if the path is empty and the value is no object.
+func nestAtPath(value any, at []string) map[string]any {
 	for _, key := range slices.Backward(at) {
 		value = map[string]any{key: value}
 	}
 	return objectIn(value)
 }
 
-// Merge gives a new object: objects merge key by key, anything else of over replaces.
+// Merge returns a new object. Objects are merged key by key, and any other value of over replaces that of base.
 func Merge(base, over map[string]any) map[string]any {
 	merged := make(map[string]any, len(base)+len(over))
 	maps.Copy(merged, base)
@@ -119,7 +122,7 @@ func Merge(base, over map[string]any) map[string]any {
 		case okB:
 			merged[k] = Merge(a, b)
 		case okA && v == true:
-			// "on" leaves the thresholds of a check that is on already as they are.
+			// true enables a check. If the check is already enabled, its thresholds stay.
 		default:
 			merged[k] = v
 		}
@@ -127,47 +130,63 @@ func Merge(base, over map[string]any) map[string]any {
 	return merged
 }
 
-// InSpec names the fields of a Policy in the problems of an Extended content.
+// InSpec returns the problems of an Extended content with the Policy's fields in place of file names.
 func InSpec(found []Problem) Problems {
 	out := slices.Clone(found)
 	for i := range out {
-		switch p := &out[i]; {
+		p := &out[i]
+		switch {
 		case p.File == inlineTests:
 			p.File = "spec.tests"
 		case strings.HasSuffix(p.File, testFolderSuffix+"/"+recordingsKey+"/"+dataName):
-			p.File, p.Line = "spec.recordings", 0
-		case p.File == dataName, p.File == manifestName:
-			field := map[string]string{dataName: "checks", manifestName: "collectors"}[p.File]
-			below, cause, _ := strings.Cut(strings.TrimPrefix(p.Message, "metadata.assent."), ": ")
-			switch {
-			case strings.HasPrefix(below, "groups"):
-				field = "groups"
-			case strings.HasPrefix(below, "overrides["): // the index counts the bundle's own too
-				field = "overrides"
-			}
-			if p.File, p.Line = "spec."+field, 0; strings.HasPrefix(below, field+".") && cause != "" {
-				p.File, p.Message = "spec."+below, cause
-			}
+			p.File = "spec.recordings"
+			p.Line = 0
+		case p.File == dataName:
+			p.moveToSpecField("checks")
+		case p.File == manifestName:
+			p.moveToSpecField("collectors")
 		}
 	}
 	return out
 }
 
+// moveToSpecField points a problem of data.json or of the manifest at a Policy's field. The message may name another field than the
+// given one, or a path below it.
+func (p *Problem) moveToSpecField(field string) {
+	at, cause, _ := strings.Cut(strings.TrimPrefix(p.Message, "metadata.assent."), ": ")
+	switch {
+	case strings.HasPrefix(at, "groups"):
+		field = "groups"
+	case strings.HasPrefix(at, "overrides["): // the index also counts the bundle's own overrides, so it stays out of the field
+		field = "overrides"
+	}
+	p.File = "spec." + field
+	p.Line = 0
+	if strings.HasPrefix(at, field+".") && cause != "" {
+		p.File = "spec." + at
+		p.Message = cause
+	}
+}
+
 var packageLine = regexp.MustCompile(`(?m)^\s*package\s`)
 
-// parseFile gives the texts of a Policy's fields the package line and the imports that they may leave out.
+// parseFile parses one file of the bundle. To the text of a Policy's field it adds the package line and the imports that the field may
+// leave out.
 func (b *Bundle) parseFile(file string, raw []byte) (*ast.Module, error) {
-	if file != inlineRules && file != inlineTests || packageLine.Match(raw) {
-		return parse(file, raw)
+	isPolicyField := file == inlineRules || file == inlineTests
+	if !isPolicyField || packageLine.Match(raw) {
+		return parseRego(file, raw)
 	}
-	name, imports := b.Manifest.Policy, map[ast.Var]ast.Ref{"acm": DataRef(libraryRoot)}
+	name := b.Manifest.Policy
+	imports := map[ast.Var]ast.Ref{"acm": DataRef(libraryRoot)}
 	if file == inlineTests {
 		imports["testing"], imports["policy"] = DataRef(libraryRoot, "testing"), DataRef(rootParent, name)
-		if name += testFolderSuffix; b.recordings() != nil {
+		name += testFolderSuffix
+		if b.recordingsByName() != nil {
 			imports[collectedKey] = DataRef(rootParent, name, collectedKey)
 		}
 	}
-	m, err := parse(file, append([]byte("package "+rootParent+"."+name+"\n"), raw...))
+	m, err := parseRego(file, append([]byte("package "+rootParent+"."+name+"\n"), raw...))
 	if err != nil {
 		found := ProblemsOf(err)
 		for i := range found {
@@ -175,16 +194,22 @@ func (b *Bundle) parseFile(file string, raw []byte) (*ast.Module, error) {
 		}
 		return nil, found
 	}
+	// The added package line has moved everything down by one line. Nodes may share a location.
 	moved := map[*ast.Location]bool{nil: true}
 	ast.WalkNodes(m, func(n ast.Node) bool {
 		if at := n.Loc(); !moved[at] {
-			moved[at], at.Row = true, max(at.Row-1, 1)
+			moved[at] = true
+			at.Row = max(at.Row-1, 1)
 		}
 		return false
 	})
 	ast.WalkRefs(m, func(ref ast.Ref) bool {
 		head, _ := ref[0].Value.(ast.Var)
-		if imports[head] != nil && len(ref) > 1 && !slices.ContainsFunc(m.Imports, func(i *ast.Import) bool { return i.Name() == head }) {
+		if imports[head] == nil || len(ref) <= 1 {
+			return false
+		}
+		imported := slices.ContainsFunc(m.Imports, func(i *ast.Import) bool { return i.Name() == head })
+		if !imported {
 			m.Imports = append(m.Imports, &ast.Import{Path: ast.NewTerm(imports[head]), Alias: head, Location: m.Package.Location})
 		}
 		return false

@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/acm/internal/process/memory"
 )
 
-// Bundle is one bundle that parsed, compiled and declares what it must. It is never changed once made.
+// Bundle is one bundle that was parsed, compiled and linted. It is never changed after loading.
 type Bundle struct {
 	Manifest Manifest
 	// Revision is "<policy>-<digest of the files>", or "<revision of the manifest>-<digest>"; equal content and
@@ -28,28 +28,29 @@ type Bundle struct {
 	Compiler *ast.Compiler
 	// Data is the bundle's own data below its root, laid out from the top.
 	Data map[string]any
-	// Warnings block nothing: slow or treacherous rules, no tests.
+	// Warnings do not block the bundle. They are about slow or misleading rules, or missing tests.
 	Warnings []Problem
 
 	tests   map[string]*ast.Module
 	modules map[string]*ast.Module
 	allData map[string]any
-	// sharedTesting is withTesting without tests. It compiles once, for all Policies that only set this bundle's thresholds.
+	// sharedTesting returns the result of compileWithTests without tests. It compiles once, for all Policies that only set this bundle's
+	// thresholds.
 	sharedTesting func() (*ast.Compiler, error)
 }
 
-// loadTimeout is for what takes long in few steps, such as built-ins over huge values. No machine is busy enough to reach it.
+// loadTimeout bounds work that takes long in few steps, such as built-ins over huge values. No machine is busy enough to reach it.
 const loadTimeout = 10 * time.Minute
 
-// NoTests is the warning about a bundle without any.
+// NoTests is the warning about a bundle without tests.
 const NoTests = "no tests"
 
 // Gate is everything a bundle must pass before it decides.
 type Gate struct {
 	Library *Library
-	// Key is what bundles must be signed with; nil asks for no signature.
+	// Key is what bundles must be signed with. If it is nil, no signature is required.
 	Key *Key
-	// Build makes the policy that decides, checks its thresholds and tries one decision. Its error refuses the bundle.
+	// Build creates the policy, checks its thresholds and tries one decision. An error refuses the bundle.
 	Build func(context.Context, *Bundle) (contract.Policy, error)
 	// TestSteps bounds all tests of a bundle; 0 means MaxTestSteps.
 	TestSteps int
@@ -74,20 +75,20 @@ type Loaded struct {
 	Content *Content
 }
 
-// Load takes one reading of a bundle through the whole gate. The error is a Problems; the Report is filled as far
-// as the tests got. It honors ctx between and within the tests.
+// Load takes a bundle's content through the whole gate. The error is a Problems. The Report is filled as far as the tests got. Load
+// honors ctx between and within the tests.
 func (g Gate) Load(ctx context.Context, c *Content) (*Loaded, Report, error) {
-	small, free := memory.Limit(ctx, memory.MaxBytes)
+	limited, free := memory.Limit(ctx, memory.MaxBytes)
 	defer free()
-	loaded, report, err := g.inTime(small, c, g.load)
-	if exceeded := memory.Exceeded(small); exceeded != nil {
+	loaded, report, err := g.verifyAndLoad(limited, c, g.compileAndTest)
+	if exceeded := memory.Exceeded(limited); exceeded != nil {
 		return nil, report, problemsIn(c.Name, "loading the bundle was stopped: %v", exceeded)
 	}
 	return loaded, report, err
 }
 
-// inTime checks the signature, and calls load with a deadline.
-func (g Gate) inTime(ctx context.Context, c *Content, load func(context.Context, *Content) (*Loaded, Report, error)) (*Loaded, Report, error) {
+// verifyAndLoad checks the signature, and calls load with a deadline.
+func (g Gate) verifyAndLoad(ctx context.Context, c *Content, load func(context.Context, *Content) (*Loaded, Report, error)) (*Loaded, Report, error) {
 	if err := g.Key.Verify(c); err != nil {
 		return nil, Report{}, err
 	}
@@ -100,43 +101,50 @@ func (g Gate) inTime(ctx context.Context, c *Content, load func(context.Context,
 	return loaded, report, err
 }
 
-// loadMounted compiles here only what has passed in the Sandbox, or is known to pass. It decides here, since that is faster.
+// loadMounted loads a mounted bundle. Its tests run in the Sandbox, unless they are known to pass. Then it is compiled in this process
+// too, where decisions are faster.
 func (g Gate) loadMounted(ctx context.Context, c *Content) (*Loaded, Report, error) {
 	manifest, err := ParseManifest(manifestName, c.Files[manifestName])
-	if g.Sandbox == nil || err != nil || g.Passed[g.Library.revision(manifest, c)] > 0 {
-		return g.load(ctx, c)
+	if g.Sandbox == nil || err != nil || g.Passed[g.Library.revisionOf(manifest, c)] > 0 {
+		return g.compileAndTest(ctx, c)
 	}
 	report, warnings, err := g.Sandbox(ctx, c, g.lowPriority)
 	if err != nil {
 		return nil, report, err
 	}
 	g.Untested = true
-	loaded, _, err := g.load(ctx, c)
+	loaded, _, err := g.compileAndTest(ctx, c)
 	if err == nil {
-		loaded.Tests, loaded.Bundle.Warnings = report, warnings
+		loaded.Tests = report
+		loaded.Bundle.Warnings = warnings
 	}
 	return loaded, report, err
 }
 
-func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {
-	b, err := g.Library.compile(c)
+// compileAndTest compiles a bundle, builds its policy, and runs its tests. Tests that passed with an earlier release and fail now are
+// warnings.
+func (g Gate) compileAndTest(ctx context.Context, c *Content) (*Loaded, Report, error) {
+	b, err := g.Library.compileBundle(c)
 	if err != nil {
 		return nil, Report{}, err
 	}
 	policy, err := g.Build(ctx, b)
 	if err != nil {
-		return nil, Report{}, c.located(err, b.Manifest)
+		return nil, Report{}, c.withLineNumbers(err, b.Manifest)
 	}
-	if earlier := (Report{Passed: g.Passed[b.Revision]}); g.Untested || earlier.Passed > 0 {
+	earlier := Report{Passed: g.Passed[b.Revision]}
+	if g.Untested || earlier.Passed > 0 {
 		return &Loaded{Bundle: b, Policy: policy, Tests: earlier, Content: c}, earlier, nil
 	}
-	report, err := g.test(ctx, c, b)
+	report, err := g.testBundle(ctx, c, b)
 	if report.Failed > 0 && g.passedEarlier(ctx, c, b) {
-		b.Warnings = append(report.outdated(), b.Warnings...)
+		b.Warnings = append(report.outdatedTestWarnings(), b.Warnings...)
 		return &Loaded{Bundle: b, Policy: policy, Tests: report, Content: c}, report, nil
 	}
-	if report.Failed > 0 { // a fact that never exists may well be the cause
-		err = append(slices.DeleteFunc(Problems(b.Warnings), func(p Problem) bool { return !p.FailsCheck }), ProblemsOf(err)...)
+	if report.Failed > 0 {
+		// A fact that never exists may well be why a test fails, so those warnings come first.
+		likelyCauses := slices.DeleteFunc(Problems(b.Warnings), func(p Problem) bool { return !p.FailsCheck })
+		err = append(likelyCauses, ProblemsOf(err)...)
 	}
 	if err != nil {
 		return nil, report, err
@@ -147,7 +155,7 @@ func (g Gate) load(ctx context.Context, c *Content) (*Loaded, Report, error) {
 	return &Loaded{Bundle: b, Policy: policy, Tests: report, Content: c}, report, nil
 }
 
-// Uncompiled is the bundle with its manifest and its data, and without a revision or any Rego.
+// Uncompiled returns the bundle with its manifest and its data, and without a revision or any Rego.
 func (c *Content) Uncompiled() (*Bundle, error) {
 	raw, ok := c.Files[manifestName]
 	if !ok {
@@ -158,47 +166,58 @@ func (c *Content) Uncompiled() (*Bundle, error) {
 		return nil, err
 	}
 	b := &Bundle{Manifest: m, Folder: c.Name, tests: map[string]*ast.Module{}, modules: map[string]*ast.Module{}}
-	if b.allData, err = mergeData(c.Name, c.Files, m.Roots); err != nil {
+	b.allData, err = mergeData(c.Name, c.Files, m.Roots)
+	if err != nil {
 		return nil, err
 	}
-	b.Data = below(b.allData, m.Roots[0])
-	b.wholeThresholds()
+	b.Data = subtreeAt(b.allData, m.Roots[0])
+	b.normalizeThresholds()
 	return b, nil
 }
 
-// compile checks the manifest, reads and compiles all modules without tests, and runs the static checks.
-func (l *Library) compile(c *Content) (*Bundle, error) {
+// compileBundle checks the manifest, parses and compiles all modules but the tests, and runs the linter.
+func (l *Library) compileBundle(c *Content) (*Bundle, error) {
 	b, err := c.Uncompiled()
 	if err != nil {
 		return nil, err
 	}
-	m, raw := b.Manifest, c.Files[manifestName]
-	b.Revision = l.revision(m, c)
-	b.sharedTesting = sync.OnceValues(func() (*ast.Compiler, error) { return l.withTesting(b, nil) })
+	m := b.Manifest
+	raw := c.Files[manifestName]
+	b.Revision = l.revisionOf(m, c)
+	b.sharedTesting = sync.OnceValues(func() (*ast.Compiler, error) { return l.compileWithTests(b, nil) })
 	if same := c.sameRules; same != nil {
-		b.modules, b.Compiler, b.sharedTesting = same.modules, same.Compiler, same.sharedTesting
-	} else if err := b.parse(c); err != nil {
-		return nil, err
-	} else if b.Compiler, err = l.compiled(b.Data, false, l.modules, b.modules); err != nil {
-		return nil, err
+		b.modules = same.modules
+		b.Compiler = same.Compiler
+		b.sharedTesting = same.sharedTesting
+	} else {
+		if err := b.parseModules(c); err != nil {
+			return nil, err
+		}
+		b.Compiler, err = l.compileModules(b.Data, false, l.modules, b.modules)
+		if err != nil {
+			return nil, err
+		}
 	}
-	problems, warnings := lint(b, l)
+	problems, warnings := lintBundle(b, l)
 	if len(problems) > 0 {
-		return nil, problems.sorted()
+		return nil, problems.sortByPlace()
 	}
-	if warnings = append(warnings, atPaths(path.Join(c.Name, manifestName), raw, m.doubts())...); len(warnings) > 0 {
-		b.Warnings = ProblemsOf(c.located(warnings, m))
+	warnings = append(warnings, problemsAtPaths(path.Join(c.Name, manifestName), raw, m.settingsWarnings())...)
+	if len(warnings) > 0 {
+		b.Warnings = ProblemsOf(c.withLineNumbers(warnings, m))
 	}
 	return b, nil
 }
 
-func (l *Library) revision(m Manifest, c *Content) string {
+// revisionOf returns the bundle's revision: a label, and a digest of the content and the library.
+func (l *Library) revisionOf(m Manifest, c *Content) string {
 	label := cmp.Or(m.Revision, m.Policy)
-	both := digest(map[string][]byte{"library": []byte(l.Digest), "bundle": []byte(c.Digest)})
+	both := digestOfFiles(map[string][]byte{"library": []byte(l.Digest), "bundle": []byte(c.Digest)})
 	return label + "-" + both[:revisionHexSize]
 }
 
-func (b *Bundle) parse(c *Content) error {
+// parseModules parses the content's Rego files into b.modules and b.tests. The error is a Problems.
+func (b *Bundle) parseModules(c *Content) error {
 	var problems, old Problems
 	for _, rel := range sortedKeys(c.Files) {
 		if !strings.HasSuffix(rel, regoSuffix) {
@@ -215,7 +234,7 @@ func (b *Bundle) parse(c *Content) error {
 			problems = append(problems, found...)
 			continue
 		}
-		if !anyWithin(packagePath(m), b.Manifest.Roots) {
+		if !isUnderAnyRoot(packagePath(m), b.Manifest.Roots) {
 			problems = append(problems, wrongPackage(m, rel, b.Manifest))
 			continue
 		}
@@ -233,14 +252,15 @@ func (b *Bundle) parse(c *Content) error {
 		return old[:1]
 	}
 	if len(problems) > 0 {
-		return problems.sorted()
+		return problems.sortByPlace()
 	}
 	return nil
 }
 
 // wrongPackage reports a file whose package is outside the bundle's roots, and names the right package.
 func wrongPackage(m *ast.Module, rel string, of Manifest) Problem {
-	have, want := packagePath(m), rootParent+"."+of.Policy
+	have := packagePath(m)
+	want := rootParent + "." + of.Policy
 	if have[0] == libraryRoot {
 		return problemAt(m.Package.Location, "package %s is the library, which every ACM has built in; leave this file out", strings.Join(have, "."))
 	}
@@ -250,11 +270,11 @@ func wrongPackage(m *ast.Module, rel string, of Manifest) Problem {
 	return problemAt(m.Package.Location, "package %s is not the manifest's root %s; write: package %s", strings.Join(have, "."), of.Root, want)
 }
 
-// packagePath is "apps", "redis" for package apps.redis.
+// packagePath returns "apps", "redis" for package apps.redis.
 func packagePath(m *ast.Module) []string { return pathOf(m.Package.Path)[1:] }
 
-// compiled compiles modules together under the restricted capabilities; the error is a Problems.
-func (l *Library) compiled(data map[string]any, prints bool, parts ...map[string]*ast.Module) (*ast.Compiler, error) {
+// compileModules compiles modules together under the restricted capabilities. The error is a Problems.
+func (l *Library) compileModules(data map[string]any, prints bool, parts ...map[string]*ast.Module) (*ast.Compiler, error) {
 	all := map[string]*ast.Module{}
 	for _, part := range parts {
 		maps.Copy(all, part)
@@ -266,7 +286,7 @@ func (l *Library) compiled(data map[string]any, prints bool, parts ...map[string
 		WithUseTypeCheckAnnotations(true).
 		WithEnablePrintStatements(prints).
 		WithRewriteTestRules(prints). // both sides of a test's comparison get a variable, whose value a failure shows
-		WithPathConflictsCheck(func(p []string) (bool, error) { return exists(data, p), nil })
+		WithPathConflictsCheck(func(p []string) (bool, error) { return pathExists(data, p), nil })
 	c.Compile(all)
 	if c.Failed() {
 		return nil, fromOPA(c.Errors)
@@ -274,7 +294,8 @@ func (l *Library) compiled(data map[string]any, prints bool, parts ...map[string
 	return c, nil
 }
 
-func exists(data map[string]any, at []string) bool {
+// pathExists reports whether the data has a key at the path.
+func pathExists(data map[string]any, at []string) bool {
 	if len(at) == 0 {
 		return true
 	}

@@ -14,10 +14,11 @@ import (
 	"github.com/open-policy-agent/opa/v1/util"
 )
 
-// writtenHeader is what withHeader writes, also after opa fmt and with Windows' line ends.
+// writtenHeader matches what withHeader writes, also after opa fmt and with Windows line ends.
 var writtenHeader = regexp.MustCompile(`^package [a-z0-9_.]+\s*\n(\s*import data\.(acm|acm\.testing|apps\.\w+ as policy|apps\.\w+_test\.collected)\s*\n)*`)
 
-// Imported is the way back: the extension that gives the folder as it is now. What nobody has edited keeps its text.
+// Imported is the inverse of Exported: it returns the extension that produces the edited folder. Fields that were not edited keep their
+// text from was.
 func (c *Content) Imported(ctx context.Context, was Extension, folder *Content) (Extension, error) {
 	written, err := c.Exported(ctx, was)
 	if err != nil {
@@ -31,8 +32,9 @@ func (c *Content) Imported(ctx context.Context, was Extension, folder *Content) 
 	if err != nil {
 		return was, err
 	}
-	e, recordings := was, base.Manifest.testData(recordingsKey)
-	own := []string{manifestName, dataName, ownRules, ownTests, recordings, base.Manifest.testData(collectedKey)}
+	e := was
+	recordings := base.Manifest.testDataFile(recordingsKey)
+	own := []string{manifestName, dataName, ownRules, ownTests, recordings, base.Manifest.testDataFile(collectedKey)}
 	for _, rel := range slices.Concat(sortedKeys(written), sortedKeys(folder.Files)) {
 		if !slices.Contains(own, rel) && !SameText(written[rel], folder.Files[rel]) {
 			return was, problemsIn(path.Join(folder.Name, rel), "a Policy cannot say this change; put rules into %s and tests into %s, "+
@@ -47,10 +49,10 @@ func (c *Content) Imported(ctx context.Context, was Extension, folder *Content) 
 	if !SameText(written[recordings], folder.Files[recordings]) {
 		e.Recordings = WithoutBOM(folder.Files[recordings])
 	}
-	if err := e.takeSettings(c, base, folder, now); err != nil {
+	if err := e.importSettings(c, base, folder, now); err != nil {
 		return was, err
 	}
-	return e, c.givesSettings(base, e, folder, now)
+	return e, c.checkReproducesFolder(base, e, folder, now)
 }
 
 // SameText reports whether two texts are equal but for their line ends, which git may convert.
@@ -58,35 +60,37 @@ func SameText(a, b []byte) bool {
 	return bytes.Equal(bytes.ReplaceAll(a, []byte("\r"), nil), bytes.ReplaceAll(b, []byte("\r"), nil))
 }
 
-// assent is metadata.assent of the manifest, which has been parsed.
-func (c *Content) assent() map[string]any {
+// assentSection returns metadata.assent of the manifest. The manifest must have been parsed successfully before.
+func (c *Content) assentSection() map[string]any {
 	var manifest any
 	_ = util.UnmarshalJSON(WithoutBOM(c.Files[manifestName]), &manifest) //nolint:errcheck // see above
 	return objectIn(manifest, "metadata", "assent")
 }
 
-// takeSettings writes what the folder's manifest and data have beyond the base's.
-func (e *Extension) takeSettings(c *Content, base *Bundle, folder *Content, now *Bundle) (err error) {
+// importSettings sets e's checks, collectors, groups and overrides to how the edited folder differs from the base bundle.
+func (e *Extension) importSettings(c *Content, base *Bundle, folder *Content, now *Bundle) (err error) {
 	for _, f := range []struct {
 		field     *[]byte
 		base, now map[string]any
 	}{
 		{&e.Checks, objectIn(base.Config(), "checks"), objectIn(now.Config(), "checks")},
-		{&e.Collectors, objectIn(c.assent(), "collectors"), objectIn(folder.assent(), "collectors")},
-		{&e.Groups, objectIn(c.assent(), "groups"), objectIn(folder.assent(), "groups")},
+		{&e.Collectors, objectIn(c.assentSection(), "collectors"), objectIn(folder.assentSection(), "collectors")},
+		{&e.Groups, objectIn(c.assentSection(), "groups"), objectIn(folder.assentSection(), "groups")},
 	} {
 		var was map[string]any
 		_ = util.UnmarshalJSON(*f.field, &was) //nolint:errcheck // it is empty, or Exported has read it
-		over := beyond(f.base, was, f.now)
+		over := overlayBetween(f.base, was, f.now)
 		for name := range f.base {
-			if f.field == &e.Checks && f.now[name] == nil {
+			checkWasRemoved := f.field == &e.Checks && f.now[name] == nil
+			if checkWasRemoved {
 				over[name] = false
 			}
 		}
 		if len(over) == 0 && len(was) > 0 {
 			*f.field = nil
 		} else if len(over) > 0 && !reflect.DeepEqual(over, was) {
-			if *f.field, err = json.Marshal(over); err != nil {
+			*f.field, err = json.Marshal(over)
+			if err != nil {
 				return err
 			}
 		}
@@ -95,7 +99,8 @@ func (e *Extension) takeSettings(c *Content, base *Bundle, folder *Content, now 
 	all, _ := objectIn(now.Config())["overrides"].([]any)
 	var was []any
 	_ = util.UnmarshalJSON(e.Overrides, &was) //nolint:errcheck // as above
-	if added := all[min(len(own), len(all)):]; len(added) == 0 && len(was) > 0 {
+	added := all[min(len(own), len(all)):]
+	if len(added) == 0 && len(was) > 0 {
 		e.Overrides = nil
 	} else if len(added) > 0 && !reflect.DeepEqual(added, was) {
 		e.Overrides, err = json.Marshal(added)
@@ -103,17 +108,19 @@ func (e *Extension) takeSettings(c *Content, base *Bundle, folder *Content, now 
 	return err
 }
 
-// beyond is what has to be merged over base to give now. It keeps the entries of was that still do, even if base says the same.
-func beyond(base, was, now map[string]any) map[string]any {
+// overlayBetween returns what must be merged over base to get now. It keeps the entries of was that still give the right value, even if
+// base has the same.
+func overlayBetween(base, was, now map[string]any) map[string]any {
 	over := map[string]any{}
 	for key, value := range now {
-		_, said := was[key]
-		switch inner, isObject := value.(map[string]any); {
-		case said && sameJSON(Merge(base, map[string]any{key: was[key]})[key], value):
+		_, wasSet := was[key]
+		inner, isObject := value.(map[string]any)
+		switch {
+		case wasSet && sameJSON(Merge(base, map[string]any{key: was[key]})[key], value):
 			over[key] = was[key]
 		case sameJSON(base[key], value):
 		case isObject && objectIn(base, key) != nil:
-			over[key] = beyond(objectIn(base, key), objectIn(was, key), inner)
+			over[key] = overlayBetween(objectIn(base, key), objectIn(was, key), inner)
 		default:
 			over[key] = value
 		}
@@ -121,11 +128,12 @@ func beyond(base, was, now map[string]any) map[string]any {
 	return over
 }
 
-// sameJSON takes 1.0 for 1.
+// sameJSON reports whether two decoded documents are equal. 1.0 equals 1.
 func sameJSON(a, b any) bool { return util.Compare(a, b) == 0 }
 
-// givesSettings refuses an edit that no merge can make, such as the removal of a setting of the extended bundle.
-func (c *Content) givesSettings(base *Bundle, e Extension, folder *Content, now *Bundle) error {
+// checkReproducesFolder returns an error unless the extension produces the folder's settings. No merge can, for example, remove a setting
+// of the extended bundle.
+func (c *Content) checkReproducesFolder(base *Bundle, e Extension, folder *Content, now *Bundle) error {
 	whole, err := (&Loaded{Bundle: base, Content: c}).Extended(e)
 	if err != nil {
 		return err
@@ -137,7 +145,7 @@ func (c *Content) givesSettings(base *Bundle, e Extension, folder *Content, now 
 	for _, data := range []*Bundle{b, now} {
 		maps.DeleteFunc(objectIn(data.Config(), "checks"), func(_ string, options any) bool { return options == false })
 	}
-	for rel, same := range map[string]bool{dataName: sameJSON(b.Data, now.Data), manifestName: sameJSON(whole.assent(), folder.assent())} {
+	for rel, same := range map[string]bool{dataName: sameJSON(b.Data, now.Data), manifestName: sameJSON(whole.assentSection(), folder.assentSection())} {
 		if !same {
 			return problemsIn(path.Join(folder.Name, rel), "a Policy cannot say this change: it adds or replaces checks, overrides, collectors and groups, "+
 				"and removes nothing but a whole check; put back what the extended bundle has")

@@ -1,7 +1,6 @@
 package bundle
 
 import (
-	"cmp"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rsa"
@@ -18,7 +17,7 @@ import (
 // The uses of a key, as the flags name them.
 const signing, verification = "signing", "verification"
 
-// readKey reads a key file that fits the algorithm. OPA would take the path of a missing file for the secret itself.
+// readKey reads a key file, and checks that it fits the algorithm. OPA would use the path of a missing file as the secret itself.
 func readKey(use, file, algorithm string) ([]byte, error) {
 	if !keys.IsSupportedAlgorithm(algorithm) {
 		return nil, fmt.Errorf("%s algorithm %q is not known; want one such as RS256, ES256 or HS256", use, algorithm)
@@ -29,7 +28,8 @@ func readKey(use, file, algorithm string) ([]byte, error) {
 	}
 	for i, key := range splitPEM(raw) {
 		// Any key of a file verifies, and only the first one signs.
-		if err := checkKey(use, key, algorithm); err != nil && (i == 0 || use == verification) {
+		isUsed := i == 0 || use == verification
+		if err := checkKey(use, key, algorithm); err != nil && isUsed {
 			return nil, fmt.Errorf("reading the %s key %s: %w", use, file, err)
 		}
 	}
@@ -39,7 +39,8 @@ func readKey(use, file, algorithm string) ([]byte, error) {
 // checkKey refuses a key of the wrong kind. If a public key were taken for a secret, all who can read it could sign.
 func checkKey(use string, raw []byte, algorithm string) error {
 	block, _ := pem.Decode(raw)
-	switch secret := strings.HasPrefix(algorithm, "HS"); {
+	secret := strings.HasPrefix(algorithm, "HS")
+	switch {
 	case len(raw) == 0:
 		return errors.New("the file is empty")
 	case secret && block != nil:
@@ -47,23 +48,27 @@ func checkKey(use string, raw []byte, algorithm string) error {
 	case secret:
 		return nil
 	case block == nil:
-		return fmt.Errorf("%s wants a %s key in PEM; for a secret use HS256", algorithm, map[string]string{signing: "private", verification: "public"}[use])
+		kind := "public"
+		if use == signing {
+			kind = "private"
+		}
+		return fmt.Errorf("%s wants a %s key in PEM; for a secret use HS256", algorithm, kind)
 	case use == signing && !strings.Contains(block.Type, "PRIVATE"):
 		return fmt.Errorf("it begins with %s, want the private key and nothing else", strings.ToLower(block.Type))
 	case use == verification && strings.Contains(block.Type, "PRIVATE"):
 		return errors.New("it holds the private key, which belongs to the signer alone; want the public one")
 	}
-	return otherKind(block, algorithm, "--"+use+"-algorithm")
+	return checkKeyFitsAlgorithm(block, algorithm, "--"+use+"-algorithm")
 }
 
-// otherKind refuses a key that the algorithm cannot use, and suggests another algorithm for the flag. OPA refuses
-// keys that cannot be parsed.
-func otherKind(block *pem.Block, algorithm, flag string) error {
-	switch key := keyIn(block).(type) {
+// checkKeyFitsAlgorithm rejects a key that the algorithm cannot use, and suggests another value for the flag. OPA rejects keys that
+// cannot be parsed.
+func checkKeyFitsAlgorithm(block *pem.Block, algorithm, flag string) error {
+	switch key := parsePEMKey(block).(type) {
 	case *ecdsa.PrivateKey:
-		return wantEC(key.Params().BitSize, algorithm, flag)
+		return checkECAlgorithm(key.Params().BitSize, algorithm, flag)
 	case *ecdsa.PublicKey:
-		return wantEC(key.Params().BitSize, algorithm, flag)
+		return checkECAlgorithm(key.Params().BitSize, algorithm, flag)
 	case *rsa.PrivateKey, *rsa.PublicKey:
 		if strings.HasPrefix(algorithm, "ES") {
 			return fmt.Errorf("it holds an RSA key and %s wants an EC one; use %s RS256", algorithm, flag)
@@ -74,16 +79,23 @@ func otherKind(block *pem.Block, algorithm, flag string) error {
 	return nil
 }
 
-func wantEC(bits int, algorithm, flag string) error {
+// checkECAlgorithm returns an error, with the fitting algorithm, unless the algorithm is one for EC keys.
+func checkECAlgorithm(bits int, algorithm, flag string) error {
 	if strings.HasPrefix(algorithm, "ES") {
 		return nil
 	}
-	fitting := cmp.Or(map[int]string{384: "ES384", 521: "ES512"}[bits], "ES256")
+	fitting := "ES256"
+	switch bits {
+	case 384:
+		fitting = "ES384"
+	case 521:
+		fitting = "ES512"
+	}
 	return fmt.Errorf("it holds an EC key and %s wants an RSA one; use %s %s", algorithm, flag, fitting)
 }
 
-// keyIn is the key of a PEM block, in whichever form it is written; nil when it cannot be read.
-func keyIn(block *pem.Block) any {
+// parsePEMKey returns the key of a PEM block in any of the usual encodings, or nil if it cannot be parsed.
+func parsePEMKey(block *pem.Block) any {
 	if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
 		return certificate.PublicKey
 	}

@@ -48,7 +48,7 @@ func LoadLibrary(files fs.FS) (*Library, error) {
 		if err != nil {
 			return err
 		}
-		kept, err := l.add(name, raw)
+		kept, err := l.addFile(name, raw)
 		if kept {
 			all[name] = raw
 		}
@@ -60,11 +60,12 @@ func LoadLibrary(files fs.FS) (*Library, error) {
 	if l.capabilities == nil {
 		return nil, fmt.Errorf("reading the policy library: %s is missing", capabilitiesFile)
 	}
-	l.Digest = digest(all)
+	l.Digest = digestOfFiles(all)
 	return l, nil
 }
 
-func (l *Library) add(name string, raw []byte) (kept bool, err error) {
+// addFile parses one file into the library. It reports whether the file is part of the library.
+func (l *Library) addFile(name string, raw []byte) (kept bool, err error) {
 	switch {
 	case name == capabilitiesFile:
 		l.capabilities, err = ast.LoadCapabilitiesJSON(strings.NewReader(string(raw)))
@@ -81,7 +82,7 @@ func (l *Library) add(name string, raw []byte) (kept bool, err error) {
 		}
 		into = l.testing
 	}
-	m, err := parse(path.Join("policies", name), raw)
+	m, err := parseRego(path.Join("policies", name), raw)
 	if err != nil {
 		return false, err
 	}
@@ -102,16 +103,16 @@ func (l *Library) addSchema(name string, raw []byte) error {
 	return nil
 }
 
-// schema is the schema of "facts" or "input".
-func (l *Library) schema(document string) any {
+// schemaOf returns the schema of "facts" or "input".
+func (l *Library) schemaOf(document string) any {
 	return l.schemas.Get(ast.Ref{ast.SchemaRootDocument, ast.StringTerm(document), ast.StringTerm(ContractVersion)})
 }
 
 // oldRego begins the message for a file of the language's version before 1.
 const oldRego = "written in Rego v0"
 
-// parse reads one file of Rego v1 with its annotations; the error is a Problems.
-func parse(file string, raw []byte) (*ast.Module, error) {
+// parseRego parses one file of Rego v1 with its annotations. The error is a Problems.
+func parseRego(file string, raw []byte) (*ast.Module, error) {
 	if err := RefuseUTF16(file, raw); err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 // WithoutBOM drops the byte order mark that some editors write.
 func WithoutBOM(raw []byte) []byte { return bytes.TrimPrefix(raw, []byte("\ufeff")) }
 
-// RefuseUTF16 names the cause for a file as Windows PowerShell writes it. OPA reads no such JSON or Rego. The error is a Problems.
+// RefuseUTF16 returns a Problems for a file in UTF-16, as Windows PowerShell writes it. OPA reads no such JSON or Rego.
 func RefuseUTF16(file string, raw []byte) error {
 	if bytes.HasPrefix(raw, []byte{0xff, 0xfe}) || bytes.HasPrefix(raw, []byte{0xfe, 0xff}) {
 		return problemsIn(file, "saved as UTF-16; save it as UTF-8")
@@ -20,17 +20,17 @@ func RefuseUTF16(file string, raw []byte) error {
 	return nil
 }
 
-// LineOf gives the line of the deepest part of a path that a JSON or YAML text has, or 0.
+// LineOf returns the line of the deepest part of a path that a JSON or YAML text has, or 0.
 func LineOf(raw []byte, path []string) (found int) {
 	eachKey(WithoutBOM(raw), func(at []string, line int) {
-		if within(path, at) {
+		if isAtOrUnder(path, at) {
 			found = line
 		}
 	})
 	return found
 }
 
-// Dotted writes a path as people do: waiting[0].pod.
+// Dotted formats a path as in waiting[0].pod.
 func Dotted(path []string) (text string) {
 	for _, key := range path {
 		if _, err := strconv.Atoi(key); err == nil {
@@ -47,12 +47,15 @@ func Dotted(path []string) (text string) {
 func eachKey(raw []byte, visit func(path []string, line int)) {
 	var document yaml.Node
 	if json.Valid(raw) {
-		decoder, line, counted := json.NewDecoder(bytes.NewReader(raw)), 1, 0
+		decoder := json.NewDecoder(bytes.NewReader(raw))
+		line := 1
+		counted := 0
 		decoder.UseNumber()
 		eachJSONKey(decoder, nil, func(path []string) {
 			// The decoder may still stand before the comma of a list.
 			here := len(raw) - len(bytes.TrimLeft(raw[decoder.InputOffset():], ", \t\r\n"))
-			line, counted = line+bytes.Count(raw[counted:here], []byte("\n")), here
+			line = line + bytes.Count(raw[counted:here], []byte("\n"))
+			counted = here
 			visit(path, line)
 		})
 	} else if yaml.Unmarshal(raw, &document) == nil && len(document.Content) == 1 {
@@ -60,6 +63,8 @@ func eachKey(raw []byte, visit func(path []string, line int)) {
 	}
 }
 
+// eachJSONKey reads one value from the decoder, and visits every key and list entry in it.
+//
 //nolint:errcheck // The text is valid JSON.
 func eachJSONKey(d *json.Decoder, at []string, visit func(path []string)) {
 	open, _ := d.Token()
@@ -80,9 +85,11 @@ func eachJSONKey(d *json.Decoder, at []string, visit func(path []string)) {
 
 func eachYAMLKey(n *yaml.Node, at []string, visit func(path []string, line int)) {
 	for i := 0; i < len(n.Content); i++ {
-		key, line := strconv.Itoa(i), n.Content[i].Line
+		key := strconv.Itoa(i)
+		line := n.Content[i].Line
 		if n.Kind == yaml.MappingNode {
-			key, i = n.Content[i].Value, i+1
+			key = n.Content[i].Value
+			i = i + 1
 		}
 		visit(append(at, key), line)
 		eachYAMLKey(n.Content[i], append(at, key), visit)

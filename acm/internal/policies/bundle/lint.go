@@ -17,47 +17,48 @@ type linter struct {
 	// and every declared variable has a unique name.
 	rules []rule
 
-	// silent are the warnings about facts and groups that never exist.
-	problems, warnings, silent Problems
+	problems, warnings Problems
+	// missingFacts are the warnings about facts and groups that never exist. They fail acm test and acm check.
+	missingFacts Problems
 }
 
-// lint checks a compiled bundle. Problems refuse the bundle, warnings do not.
-func lint(b *Bundle, library *Library) (problems, warnings Problems) {
+// lintBundle checks a compiled bundle. Problems refuse the bundle, warnings do not.
+func lintBundle(b *Bundle, library *Library) (problems, warnings Problems) {
 	l := &linter{Bundle: b, library: library}
 	for _, file := range sortedKeys(b.modules) {
-		if m := b.modules[file]; within(packagePath(m), b.Manifest.Roots[0]) {
+		if m := b.modules[file]; isAtOrUnder(packagePath(m), b.Manifest.Roots[0]) {
 			l.written = append(l.written, m)
 			for _, r := range b.Compiler.Modules[file].Rules {
 				l.rules = append(l.rules, newRule(r))
 			}
 		}
 	}
-	l.outputs()
-	l.unreadRules()
-	l.names()
-	l.unreadThresholds()
-	l.requiredFacts()
-	l.factsOfChecks()
-	l.absences()
-	l.departures()
+	l.checkOutputs()
+	l.checkUnreadRules()
+	l.checkNames()
+	l.checkUnreadThresholds()
+	l.checkRequiredFacts()
+	l.checkFactsOfChecks()
+	l.checkNegatedFacts()
+	l.checkHoldDepartures()
 	for _, r := range l.rules {
-		l.values(r)
-		l.units(r)
-		l.quotes(r)
-		l.reasonKeys(r)
+		l.checkComparedValues(r)
+		l.checkTimeUnits(r)
+		l.checkQuotedFacts(r)
+		l.checkReasonKeys(r)
 	}
 	for _, m := range l.written {
-		l.negations(m)
-		l.reasonShapes(m)
+		l.checkNegatedCalls(m)
+		l.checkReasonShapes(m)
 	}
-	for _, p := range l.silent {
+	for _, p := range l.missingFacts {
 		p.FailsCheck = true
 		l.warnings = append(l.warnings, p)
 	}
 	return l.problems, l.warnings
 }
 
-// inRoot tells whether a module is in the package that the ACM queries.
+// inRoot reports whether a module is in the package that the ACM queries.
 func (b *Bundle) inRoot(m *ast.Module) bool {
 	return slices.Equal(packagePath(m), b.Manifest.Roots[0])
 }

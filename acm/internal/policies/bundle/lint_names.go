@@ -10,22 +10,23 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// scope tells which names exist below a path.
+// scope describes which names exist below a path.
 type scope struct {
 	path  string
 	shape *facts.Shape
-	// into gets the finding. It is a warning where another manifest or data.json could give the name.
+	// into receives the finding. It is a warning where another manifest or data.json could provide the name.
 	into *Problems
-	// why begins the message.
+	// why is the beginning of the message.
 	why string
 	// typosOnly reports a name only if it is close to a known name.
 	typosOnly bool
 }
 
-// scopes are the places where OPA's schema check allows any name.
-func (l *linter) scopes() []scope {
+// nameScopes returns the paths below which OPA's schema check allows any name, each with the names that exist.
+func (l *linter) nameScopes() []scope {
 	const notGiven = "the manifest gives no such fact, and a rule over it is silent: "
-	root, member := l.Manifest.Roots[0], l.Manifest.memberShape()
+	root := l.Manifest.Roots[0]
+	member := l.Manifest.memberShape()
 	own := dataShape(objectIn(l.Data, root...)).Join(l.ruleShape(root...))
 	own.Open = false // Join leaves it open for a bundle without data.
 	all := []scope{
@@ -35,9 +36,9 @@ func (l *linter) scopes() []scope {
 		{path: "input.options", shape: l.optionShape(), into: &l.problems, why: "no such check or option: "},
 		{path: "data.facts.raw", shape: facts.ShapeOf(Collectors()...), into: &l.problems, why: "no such collector: "},
 		{path: "data.facts", shape: l.library.tableShape(), into: &l.problems},
-		{path: "data.facts.raw", shape: facts.ShapeOf(sortedKeys(l.Manifest.Collectors)...), into: &l.silent, why: "add the collector to metadata.assent.collectors: "},
-		{path: "data.facts.members", shape: &facts.Shape{Rows: member, Open: true}, into: &l.silent, why: notGiven},
-		{path: "input.target.member", shape: member, into: &l.silent, why: notGiven},
+		{path: "data.facts.raw", shape: facts.ShapeOf(sortedKeys(l.Manifest.Collectors)...), into: &l.missingFacts, why: "add the collector to metadata.assent.collectors: "},
+		{path: "data.facts.members", shape: &facts.Shape{Rows: member, Open: true}, into: &l.missingFacts, why: notGiven},
+		{path: "input.target.member", shape: member, into: &l.missingFacts, why: notGiven},
 		{path: "input.options.own", shape: facts.ShapeOf(l.ownThresholds()...), into: &l.warnings, why: "add the threshold to checks.own in data.json: "},
 		// A bundle may leave data out on purpose, until somebody needs it.
 		{path: "data.apps." + l.Manifest.Policy, shape: own, into: &l.warnings, typosOnly: true},
@@ -45,38 +46,44 @@ func (l *linter) scopes() []scope {
 	const noGroup = "no such group; a Policy declares it in spec.groups, and a manifest in metadata.assent.groups: "
 	groups := sortedKeys(l.Manifest.Groups)
 	all = append(all,
-		scope{path: "input.target.custom", shape: facts.ShapeOf(groups...), into: &l.silent, why: noGroup},
-		scope{path: "input.target.groups", shape: facts.ShapeOf(sortedKeys(reservedName)...), into: &l.silent, why: "your own groups are in input.target.custom: "},
-		scope{path: "data.facts.index.groups", shape: facts.ShapeOf(append(sortedKeys(reservedName), groups...)...), into: &l.silent, why: noGroup},
-		scope{path: "data.facts.pods", shape: &facts.Shape{Rows: &facts.Shape{Keys: map[string]*facts.Shape{"groups": facts.ShapeOf(groups...)}, Open: true}}, into: &l.silent, why: noGroup},
+		scope{path: "input.target.custom", shape: facts.ShapeOf(groups...), into: &l.missingFacts, why: noGroup},
+		scope{path: "input.target.groups", shape: facts.ShapeOf(sortedKeys(reservedName)...), into: &l.missingFacts, why: "your own groups are in input.target.custom: "},
+		scope{path: "data.facts.index.groups", shape: facts.ShapeOf(append(sortedKeys(reservedName), groups...)...), into: &l.missingFacts, why: noGroup},
+		scope{path: "data.facts.pods", shape: &facts.Shape{Rows: &facts.Shape{Keys: map[string]*facts.Shape{"groups": facts.ShapeOf(groups...)}, Open: true}}, into: &l.missingFacts, why: noGroup},
 	)
 	for name := range l.Manifest.Collectors {
-		all = append(all, scope{path: "data.facts.raw." + name, shape: l.Manifest.rawShape(name), into: &l.silent, why: notGiven})
+		all = append(all, scope{path: "data.facts.raw." + name, shape: l.Manifest.rawShape(name), into: &l.missingFacts, why: notGiven})
 	}
 	return all
 }
 
-// names reports references to names that never exist.
-func (l *linter) names() {
-	for _, s := range l.scopes() {
+// checkNames reports references to names that never exist.
+func (l *linter) checkNames() {
+	for _, s := range l.nameScopes() {
 		above := strings.Split(s.path, ".")
 		for _, r := range l.rules {
-			for _, ref := range r.refs(r.Rule) {
-				if within(pathOf(ref), above) {
-					s.check(ref, len(above))
+			for _, ref := range r.refsIn(r.Rule) {
+				if isAtOrUnder(pathOf(ref), above) {
+					s.checkRef(ref, len(above))
 				}
 			}
 		}
 	}
 }
 
-func (s scope) check(ref ast.Ref, from int) {
+// checkRef reports the first key of the reference that the scope lacks. from is the length of the scope's path.
+func (s scope) checkRef(ref ast.Ref, from int) {
 	below := pathOf(ref)[from:]
-	if i, known := s.shape.Missing(below); i >= 0 && (!s.typosOnly || nearest(below[i], known) != "") {
-		s.into.add(placeOf(ref), "%s%s has no %s", s.why, readable(ref[:from+i]), Suggest(below[i], known))
+	i, known := s.shape.Missing(below)
+	if i < 0 {
+		return
+	}
+	if !s.typosOnly || nearestName(below[i], known) != "" {
+		s.into.addOnce(placeOf(ref), "%s%s has no %s", s.why, formatRef(ref[:from+i]), Suggest(below[i], known))
 	}
 }
 
+// dataShape returns a shape that allows exactly the keys of the object, recursively.
 func dataShape(object map[string]any) *facts.Shape {
 	if object == nil {
 		return nil
@@ -88,7 +95,7 @@ func dataShape(object map[string]any) *facts.Shape {
 	return s
 }
 
-// ruleShape allows the rules and packages below a package.
+// ruleShape returns a shape that allows the rules and packages below a package.
 func (l *linter) ruleShape(path ...string) *facts.Shape {
 	node := l.Compiler.RuleTree.Find(DataRef(path...))
 	if node == nil || len(node.Values) > 0 {
@@ -103,7 +110,7 @@ func (l *linter) ruleShape(path ...string) *facts.Shape {
 	return s
 }
 
-// optionShape allows the library's checks, each with the keys of its rule `options`. The key "*" allows any option.
+// optionShape returns a shape that allows the library's checks, each with the keys of its rule `options`. The key "*" allows any option.
 func (l *linter) optionShape() *facts.Shape {
 	checks := facts.ShapeOf()
 	for _, m := range l.library.modules {
@@ -117,16 +124,17 @@ func (l *linter) optionShape() *facts.Shape {
 				continue
 			}
 			if options, ok := r.Head.Value.Value.(ast.Object); ok && !hasKeys(options, "*") {
-				checks.Keys[at[2]] = facts.ShapeOf(texts(options.Keys())...)
+				checks.Keys[at[2]] = facts.ShapeOf(unquotedTexts(options.Keys())...)
 			}
 		}
 	}
 	return checks
 }
 
-// tableShape allows the fields of the rows of data.facts. OPA does not look below a map with free keys.
+// tableShape returns a shape that allows the fields of the rows of data.facts. OPA checks nothing below a map with free keys.
 func (l *Library) tableShape() *facts.Shape {
-	s, tables := &facts.Shape{Keys: map[string]*facts.Shape{}, Open: true}, objectIn(l.schema("facts"), "properties")
+	s := &facts.Shape{Keys: map[string]*facts.Shape{}, Open: true}
+	tables := objectIn(l.schemaOf("facts"), "properties")
 	for table := range tables {
 		if row := objectIn(tables, table, "additionalProperties", "properties"); row != nil {
 			s.Keys[table] = &facts.Shape{Rows: facts.ShapeOf(sortedKeys(row)...)}
@@ -135,32 +143,36 @@ func (l *Library) tableShape() *facts.Shape {
 	return s
 }
 
+// ownThresholds returns the names under checks.own, in the config and in its overrides.
 func (l *linter) ownThresholds() (names []string) {
-	l.eachChecks(func(_ string, checks map[string]any) { names = append(names, sortedKeys(objectIn(checks, "own"))...) })
+	l.eachChecks(func(_ string, checks map[string]any) {
+		names = append(names, sortedKeys(objectIn(checks, "own"))...)
+	})
 	return names
 }
 
 func (l *linter) dataFile() *ast.Location { return &ast.Location{File: l.Folder + "/data.json"} }
 
-// unreadThresholds warns of a name under checks.own that no rule reads. If an override misspells a strict threshold,
-// the looser one stays in force.
-func (l *linter) unreadThresholds() {
+// checkUnreadThresholds warns of a name under checks.own that no rule reads. If an override misspells a strict threshold, the looser one
+// stays in force.
+func (l *linter) checkUnreadThresholds() {
 	for _, name := range l.ownThresholds() {
 		threshold := ast.MustParseRef("input.options.own").Append(ast.StringTerm(name))
-		reads := func(ref ast.Ref) bool { return ref.HasPrefix(threshold) || threshold.HasPrefix(ref.GroundPrefix()) }
-		if !slices.ContainsFunc(l.rules, func(r rule) bool { return slices.ContainsFunc(r.refs(r.Rule), reads) }) {
-			l.warnings.add(l.dataFile(), "checks.own.%s: no rule reads it as %s", name, threshold)
+		isThreshold := func(ref ast.Ref) bool { return ref.HasPrefix(threshold) || threshold.HasPrefix(ref.GroundPrefix()) }
+		readsThreshold := func(r rule) bool { return slices.ContainsFunc(r.refsIn(r.Rule), isThreshold) }
+		if !slices.ContainsFunc(l.rules, readsThreshold) {
+			l.warnings.addOnce(l.dataFile(), "checks.own.%s: no rule reads it as %s", name, threshold)
 		}
 	}
 }
 
-// requiredFacts warns of facts that the check `requires` lists and the manifest does not give: every step would wait.
-func (l *linter) requiredFacts() {
+// checkRequiredFacts warns of facts that the check `requires` lists and no collector of the manifest delivers: every step would wait.
+func (l *linter) checkRequiredFacts() {
 	l.eachChecks(func(at string, checks map[string]any) {
 		required, _ := objectIn(checks, "requires")["raw"].([]any)
 		for _, fact := range required {
 			if missing := l.Manifest.MissingRaw(fmt.Sprint(fact)); missing != "" {
-				l.silent.add(l.dataFile(), "%s.requires.raw: %v: the manifest gives %s", at, fact, missing)
+				l.missingFacts.addOnce(l.dataFile(), "%s.requires.raw: %v: the manifest gives %s", at, fact, missing)
 			}
 		}
 	})

@@ -8,7 +8,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 )
 
-// outputs are the rules that the ACM reads, each with the line that passes on such a rule of another package.
+// outputs are the rules that the ACM reads. Each has the line of Rego that forwards such a rule from another package.
 var outputs = map[string]string{
 	"deny":       "deny contains r if some r in %s",
 	"defer":      "defer contains r if some r in %s",
@@ -19,8 +19,8 @@ var outputs = map[string]string{
 
 const usualApprove = "the usual line is `approve if acm.clear`"
 
-// declared lists the rules of one name in the package that the ACM queries, as they are written.
-func (b *Bundle) declared(name string) (rules []*ast.Rule) {
+// rulesNamed returns the rules of one name in the package that the ACM queries, as they are written.
+func (b *Bundle) rulesNamed(name string) (rules []*ast.Rule) {
 	for _, file := range sortedKeys(b.modules) {
 		for _, r := range b.modules[file].Rules {
 			if b.inRoot(b.modules[file]) && ruleName(r) == name {
@@ -31,71 +31,80 @@ func (b *Bundle) declared(name string) (rules []*ast.Rule) {
 	return rules
 }
 
-// outputs refuses a policy that would approve every step, or could answer no question.
-func (l *linter) outputs() {
+// checkOutputs refuses a policy whose deny, defer, warn or approve is missing or has the wrong form. It would approve every step, or
+// could decide none.
+func (l *linter) checkOutputs() {
 	folder := &ast.Location{File: l.Folder}
 	for _, name := range []string{"deny", "defer", "warn"} {
 		want := fmt.Sprintf("want `%s contains r if ...`, or `%[1]s := set()`", name)
-		if l.declared(name) == nil && name != "warn" {
-			l.problems.add(folder, "%s is not declared in package apps.%s; %s", name, l.Manifest.Policy, want)
+		if l.rulesNamed(name) == nil && name != "warn" {
+			l.problems.addOnce(folder, "%s is not declared in package apps.%s; %s", name, l.Manifest.Policy, want)
 		}
-		for _, r := range l.declared(name) {
+		for _, r := range l.rulesNamed(name) {
 			if r.Head.RuleKind() != ast.MultiValue && !r.Head.Value.Equal(ast.SetTerm()) {
-				l.problems.add(r.Location, "%s is not a set of reasons; %s", name, want)
+				l.problems.addOnce(r.Location, "%s is not a set of reasons; %s", name, want)
 			}
 		}
 	}
-	if l.declared("approve") == nil {
-		l.problems.add(folder, "approve is not declared in package apps.%s; %s", l.Manifest.Policy, usualApprove)
+	if l.rulesNamed("approve") == nil {
+		l.problems.addOnce(folder, "approve is not declared in package apps.%s; %s", l.Manifest.Policy, usualApprove)
 	}
-	for _, r := range l.declared("approve") {
-		l.approve(r)
+	for _, r := range l.rulesNamed("approve") {
+		l.checkApproveRule(r)
 	}
 }
 
-func (l *linter) approve(r *ast.Rule) {
-	yes, no := ast.BooleanTerm(true), ast.BooleanTerm(false)
+// checkApproveRule refuses an approve rule, or an else of it, that is not a plain rule, has a constant value other than a boolean, or
+// holds without a condition.
+func (l *linter) checkApproveRule(r *ast.Rule) {
+	yes := ast.BooleanTerm(true)
+	no := ast.BooleanTerm(false)
 	isCondition := func(e *ast.Expr) bool { return e.String() != "true" }
 	for ; r != nil; r = r.Else {
-		switch value := r.Head.Value; {
+		value := r.Head.Value
+		switch {
 		case r.Head.RuleKind() == ast.MultiValue || len(r.Head.Args) > 0:
-			l.problems.add(r.Location, "approve is not a plain rule; want `approve if ...`")
+			l.problems.addOnce(r.Location, "approve is not a plain rule; want `approve if ...`")
 		case value.Equal(no) || !ast.IsConstant(value.Value):
 		case !value.Equal(yes):
-			l.problems.add(r.Location, "approve is %s, want true or nothing: `approve if ...`", value)
+			l.problems.addOnce(r.Location, "approve is %s, want true or nothing: `approve if ...`", value)
 		case r.Default:
-			l.problems.add(r.Location, "default approve := true would approve whatever no rule covers; leave it undefined")
+			l.problems.addOnce(r.Location, "default approve := true would approve whatever no rule covers; leave it undefined")
 		case !slices.ContainsFunc(r.Body, isCondition):
-			l.problems.add(r.Location, "approve holds without a condition; %s", usualApprove)
+			l.problems.addOnce(r.Location, "approve holds without a condition; %s", usualApprove)
 		}
 	}
 }
 
-// unreadRules finds rules that were meant for the ACM and that nothing reads: a `denny` protects nothing. A rule that
-// another rule reads is a helper, and may have any name.
-func (l *linter) unreadRules() {
+// checkUnreadRules reports rules that were meant for the ACM and that nothing reads: a `denny` protects nothing. A rule that another rule
+// reads is a helper, and may have any name.
+func (l *linter) checkUnreadRules() {
 	fullName := func(r rule) string { return r.Module.Package.Path.String() + "." + ruleName(r.Rule) }
 	read := map[string]bool{}
 	for _, r := range l.rules {
 		read[fullName(r)] = read[fullName(r)] || len(l.Compiler.Graph.Dependents(r.Rule)) > 0
 	}
 	for _, r := range l.rules {
-		name, inRoot, isSet := ruleName(r.Rule), l.inRoot(r.Module), r.Head.RuleKind() == ast.MultiValue
+		name := ruleName(r.Rule)
+		inRoot := l.inRoot(r.Module)
+		isSet := r.Head.RuleKind() == ast.MultiValue
+		isFunction := len(r.Head.Args) > 0
+		readByACM := inRoot && outputs[name] != ""
 		switch {
-		case read[fullName(r)] || len(r.Head.Args) > 0 || inRoot && outputs[name] != "":
+		case read[fullName(r)] || isFunction || readByACM:
 		case outputs[name] != "":
-			l.warnings.add(r.Location, "nothing reads %s: the ACM asks package apps.%s only; write there: "+outputs[name], fullName(r), l.Manifest.Policy, fullName(r))
-		case inRoot && meantOutput(name) != "" && (isSet || len(r.Head.Ref()) > 1):
-			l.problems.add(r.Location, "nothing reads %s; did you mean %s?", name, meantOutput(name))
+			l.warnings.addOnce(r.Location, "nothing reads %s: the ACM asks package apps.%s only; write there: "+outputs[name], fullName(r), l.Manifest.Policy, fullName(r))
+		case inRoot && misspelledOutput(name) != "" && (isSet || len(r.Head.Ref()) > 1):
+			l.problems.addOnce(r.Location, "nothing reads %s; did you mean %s?", name, misspelledOutput(name))
 		case isSet && r.objectsWith("code", "message") != nil:
-			l.warnings.add(r.Location, "nothing reads the reasons that %s gives; the ACM reads deny, defer and warn of package apps.%s", name, l.Manifest.Policy)
+			l.warnings.addOnce(r.Location, "nothing reads the reasons that %s gives; the ACM reads deny, defer and warn of package apps.%s", name, l.Manifest.Policy)
 		}
 	}
 }
 
-// meantOutput is the output that a name misses by one letter, or by two swapped letters. A misspelled approve or warn
-// takes no protection away.
-func meantOutput(name string) string {
+// misspelledOutput returns the output from which the name differs by one letter, or by two swapped letters; else "". It leaves out
+// approve and warn, since misspelling those removes no protection.
+func misspelledOutput(name string) string {
 	for _, output := range []string{"deny", "defer", "parameters"} {
 		for i := range len(output) - 1 {
 			swapped := output[:i] + output[i+1:i+2] + output[i:i+1] + output[i+2:]
@@ -107,14 +116,14 @@ func meantOutput(name string) string {
 	return ""
 }
 
-// reasonKeys warns of keys that the ACM ignores: with "needs" for "need", nobody is told to prepare the step. An
-// evaluation accepts such keys, since a later version may read them.
-func (l *linter) reasonKeys(r rule) {
+// checkReasonKeys warns of keys that the ACM ignores: with "needs" in place of "need", nothing prepares the step. An evaluation accepts
+// such keys, since a later version may read them.
+func (l *linter) checkReasonKeys(r rule) {
 	check := func(what string, known ...string) {
 		for _, object := range r.objectsWith(known[:2]...) {
 			for _, k := range object.Keys() {
 				if key, isText := k.Value.(ast.String); isText && !slices.Contains(known, string(key)) {
-					l.warnings.add(k.Location, "nobody reads this key of %s: %s", what, Suggest(string(key), known))
+					l.warnings.addOnce(k.Location, "nobody reads this key of %s: %s", what, Suggest(string(key), known))
 				}
 			}
 		}
@@ -123,9 +132,9 @@ func (l *linter) reasonKeys(r rule) {
 	check("a need", "action", "subject", "parameters", "by_acm", "undo")
 }
 
-// reasonShapes finds reasons that are written out and would give policy.malformed, such as Gatekeeper's {"msg": ...}. A bundle
-// that has always loaded must go on loading, so only a Policy's own rules are refused.
-func (l *linter) reasonShapes(m *ast.Module) {
+// checkReasonShapes reports literal reasons that would give policy.malformed, such as Gatekeeper's {"msg": ...}. A bundle that has always
+// loaded must go on loading, so only a Policy's own rules are refused.
+func (l *linter) checkReasonShapes(m *ast.Module) {
 	for _, r := range m.Rules {
 		if !l.inRoot(m) || r.Head.Key == nil || !slices.Contains([]string{"deny", "defer", "warn"}, ruleName(r)) {
 			continue
@@ -141,12 +150,12 @@ func (l *linter) reasonShapes(m *ast.Module) {
 			}
 		}
 		if fault := shapeFault(reason.Value); fault != "" {
-			found.add(reason.Location, `this reason %s; want {"code": "team.what_is_wrong", "message": "why it waits"}`, fault)
+			found.addOnce(reason.Location, `this reason %s; want {"code": "team.what_is_wrong", "message": "why it waits"}`, fault)
 		}
 	}
 }
 
-// shapeFault is empty for what may be a reason.
+// shapeFault returns why a value cannot be a reason, or "" if it may be one.
 func shapeFault(reason ast.Value) string {
 	switch v := reason.(type) {
 	case ast.String:

@@ -11,15 +11,16 @@ import (
 // rule is a compiled rule whose references can be followed through its variables.
 type rule struct {
 	*ast.Rule
-	// bound are the variables that stand for a part of data or input.
+	// bound maps each variable that stands for a part of data or input to that part.
 	bound map[ast.Var]ast.Ref
 }
 
+// newRule finds the variables that a compiled rule binds to a part of data or input.
 func newRule(compiled *ast.Rule) rule {
 	r := rule{Rule: compiled, bound: map[ast.Var]ast.Ref{}}
 	bind := func(name, value *ast.Term, below ...*ast.Term) {
-		if v, isVar := name.Value.(ast.Var); isVar && r.resolve(value.Value) != nil {
-			r.bound[v] = slices.Concat(r.resolve(value.Value), below)
+		if v, isVar := name.Value.(ast.Var); isVar && r.resolveRef(value.Value) != nil {
+			r.bound[v] = slices.Concat(r.resolveRef(value.Value), below)
 		}
 	}
 	ast.WalkExprs(compiled, func(e *ast.Expr) bool {
@@ -36,8 +37,8 @@ func newRule(compiled *ast.Rule) rule {
 	return r
 }
 
-// resolve gives the part of data or input that a variable or reference stands for, or nil.
-func (r rule) resolve(value ast.Value) ast.Ref {
+// resolveRef returns the part of data or input that a variable or reference stands for, or nil.
+func (r rule) resolveRef(value ast.Value) ast.Ref {
 	switch v := value.(type) {
 	case ast.Var:
 		return r.bound[v]
@@ -45,17 +46,17 @@ func (r rule) resolve(value ast.Value) ast.Ref {
 		if ast.RootDocumentNames.Contains(v[0]) {
 			return v
 		}
-		if head := r.resolve(v[0].Value); head != nil {
+		if head := r.resolveRef(v[0].Value); head != nil {
 			return slices.Concat(head, v[1:])
 		}
 	}
 	return nil
 }
 
-// refs lists the references to data and input in a part of the rule.
-func (r rule) refs(part any) (refs []ast.Ref) {
+// refsIn returns the references to data and input in a part of the rule.
+func (r rule) refsIn(part any) (refs []ast.Ref) {
 	ast.WalkRefs(part, func(ref ast.Ref) bool {
-		if full := r.resolve(ref); full != nil {
+		if full := r.resolveRef(ref); full != nil {
 			refs = append(refs, full)
 		}
 		return false
@@ -75,8 +76,8 @@ func pathOf(ref ast.Ref) []string {
 	return path
 }
 
-// readable writes a reference as docs/reference/facts.md does, with * for a computed key.
-func readable(ref ast.Ref) string {
+// formatRef formats a reference as docs/reference/facts.md does, with * for a computed key.
+func formatRef(ref ast.Ref) string {
 	path := pathOf(ref)
 	for i := range path {
 		path[i] = cmp.Or(path[i], "*")
@@ -84,7 +85,7 @@ func readable(ref ast.Ref) string {
 	return strings.Join(path, ".")
 }
 
-// placeOf is where a reference is written. The last term tells: the first terms may come from an import or a variable.
+// placeOf returns where a reference is written. It uses the last term, since the first terms may come from an import or a variable.
 func placeOf(ref ast.Ref) *ast.Location {
 	for _, t := range slices.Backward(ref) {
 		if t.Location != nil {

@@ -8,28 +8,34 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 )
 
-// negations warns of `not` before a comparison or call on a fact. If the fact is absent, neither the call nor its
-// negation holds. Equality is the exception. The module is not compiled: the compiler moves the fact out of the call.
-func (l *linter) negations(m *ast.Module) {
+// checkNegatedCalls warns of `not` before a comparison or call on a fact. If the fact is absent, neither the call nor its negation holds.
+// Equality is the exception. The module must not be compiled: the compiler moves the fact out of the call.
+func (l *linter) checkNegatedCalls(m *ast.Module) {
 	isFact := func(ref ast.Ref) bool { return ref.HasPrefix(ast.InputRootRef) || ref.HasPrefix(DataRef("facts")) }
 	ast.WalkExprs(m, func(e *ast.Expr) bool {
 		name := operatorName(e)
-		if !e.Negated || name == "" || name == "eq" || name == "equal" || !slices.ContainsFunc(rule{}.refs(ast.Args(e.Operands())), isFact) {
+		isEquality := name == "eq" || name == "equal"
+		if !e.Negated || name == "" || isEquality {
+			return false
+		}
+		if !slices.ContainsFunc(rule{}.refsIn(ast.Args(e.Operands())), isFact) {
 			return false
 		}
 		if builtin := ast.BuiltinMap[name]; builtin != nil && builtin.Infix != "" {
 			name = "`" + builtin.Infix + "`"
 		}
-		l.warnings.add(e.Location, "`not` before %s is silent when what it looks at is unknown: the rule does not fire then; "+
+		l.warnings.addOnce(e.Location, "`not` before %s is silent when what it looks at is unknown: the rule does not fire then; "+
 			"write a helper rule for the good case, `good if ...`, and here `not good`", name)
 		return false
 	})
 }
 
-// quotes warns of a reason that quotes the fact whose absence it reports. `not fast` holds when the lag is unknown. A
-// message with the lag in it is then undefined, and so is the rule. An author who means that makes the fact a condition.
-func (l *linter) quotes(r rule) {
-	if name := ruleName(r.Rule); !l.inRoot(r.Module) || r.Head.Key == nil || name != "deny" && name != "defer" {
+// checkQuotedFacts warns of a reason that quotes the fact whose absence it reports. `not fast` holds when the lag is unknown. A message
+// with the lag in it is then undefined, and so is the rule. An author who wants that can make the fact a condition.
+func (l *linter) checkQuotedFacts(r rule) {
+	name := ruleName(r.Rule)
+	isObjection := name == "deny" || name == "defer"
+	if !l.inRoot(r.Module) || r.Head.Key == nil || !isObjection {
 		return
 	}
 	quoted, tested := r.quotedAndTested()
@@ -37,13 +43,14 @@ func (l *linter) quotes(r rule) {
 		if !e.Negated {
 			continue
 		}
-		negated := l.throughHelpers(r.refs(e))
+		negated := l.withRefsOfHelpers(r.refsIn(e))
 		for _, ref := range quoted {
 			for n := 2; n <= len(ref); n++ {
-				reads := func(other ast.Ref) bool { return within(pathOf(other), pathOf(ref[:n])) }
-				if _, optional := l.library.schemaAt(ref[:n]); optional && slices.ContainsFunc(negated, reads) && !slices.ContainsFunc(tested, reads) {
-					l.warnings.add(placeOf(ref), "`%s` holds when %s is unknown, and the rule is silent all the same: its reason quotes it; %s",
-						e.Location.Text, readable(ref), safeQuote(pathOf(ref), n))
+				reads := func(other ast.Ref) bool { return isAtOrUnder(pathOf(other), pathOf(ref[:n])) }
+				_, optional := l.library.schemaAt(ref[:n])
+				if optional && slices.ContainsFunc(negated, reads) && !slices.ContainsFunc(tested, reads) {
+					l.warnings.addOnce(placeOf(ref), "`%s` holds when %s is unknown, and the rule is silent all the same: its reason quotes it; %s",
+						e.Location.Text, formatRef(ref), safeQuoteAdvice(pathOf(ref), n))
 					return
 				}
 			}
@@ -55,38 +62,42 @@ func (l *linter) quotes(r rule) {
 // expression only builds the reason if the variables that it defines flow into the head and into no condition.
 func (r rule) quotedAndTested() (quoted, tested []ast.Ref) {
 	variables := ast.VarVisitorParams{SkipRefCallHead: true}
-	inReason, inCondition := r.Head.Key.Vars(), ast.NewVarSet()
+	inReason := r.Head.Key.Vars()
+	inCondition := ast.NewVarSet()
 	for i, e := range slices.Backward(r.Body) {
 		defined := e.Vars(variables).Diff(r.Body[:i].Vars(variables)).Diff(ast.ReservedVars)
-		uses, refs := inCondition, &tested
-		if len(defined.Intersect(inReason)) > 0 && len(defined.Intersect(inCondition)) == 0 && len(e.With) == 0 {
-			uses, refs = inReason, &quoted
+		uses := inCondition
+		refs := &tested
+		onlyBuildsReason := len(defined.Intersect(inReason)) > 0 && len(defined.Intersect(inCondition)) == 0 && len(e.With) == 0
+		if onlyBuildsReason {
+			uses = inReason
+			refs = &quoted
 		}
 		uses.Update(e.Vars(variables))
 		// A comprehension over an absent fact is empty, not undefined.
 		if !e.Negated && !ast.ContainsComprehensions(e) {
-			*refs = append(r.refs(e), *refs...)
+			*refs = append(r.refsIn(e), *refs...)
 		}
 	}
 	return quoted, tested
 }
 
-// throughHelpers adds to references all that they read through the bundle's own rules.
-func (l *linter) throughHelpers(refs []ast.Ref) []ast.Ref {
+// withRefsOfHelpers returns the references, and all that they read through the bundle's own rules.
+func (l *linter) withRefsOfHelpers(refs []ast.Ref) []ast.Ref {
 	done := map[*ast.Rule]bool{}
 	for i := 0; i < len(refs); i++ {
 		for _, helper := range l.Compiler.GetRules(refs[i]) {
 			if !done[helper] && refs[i].HasPrefix(DataRef(rootParent)) {
 				done[helper] = true
-				refs = append(refs, newRule(helper).refs(helper)...)
+				refs = append(refs, newRule(helper).refsIn(helper)...)
 			}
 		}
 	}
 	return refs
 }
 
-// safeQuote says how to quote a path whose nth key may be absent.
-func safeQuote(path []string, n int) string {
+// safeQuoteAdvice returns advice on how to quote a path whose nth key may be absent.
+func safeQuoteAdvice(path []string, n int) string {
 	if path[0] != "input" || slices.Contains(path, "") {
 		return "quote a helper with `default ... := \"unknown\"`"
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// located adds the line to problems with a bundle's thresholds: their messages begin with the path below config, as in
+// withLineNumbers adds the line to problems with a bundle's thresholds. Their messages begin with the path below config, as in
 // "checks.budget.max: no such option".
-func (c *Content) located(err error, m Manifest) error {
+func (c *Content) withLineNumbers(err error, m Manifest) error {
 	found := slices.Clone(ProblemsOf(err))
 	for i := range found {
 		p := &found[i]
@@ -27,17 +27,18 @@ func (c *Content) located(err error, m Manifest) error {
 			}
 			if len(folder) < len(at) && slices.Equal(at[:len(folder)], folder) {
 				if line := LineOf(c.Files[rel], at[len(folder):]); line > 0 {
-					p.File, p.Line = path.Join(c.Name, rel), line
+					p.File = path.Join(c.Name, rel)
+					p.Line = line
 				}
 			}
 		}
 	}
-	return found.sorted()
+	return found.sortByPlace()
 }
 
 var leadingPath = regexp.MustCompile(`^([\w-]+(?:\.[\w-]+|\[\d+\])*): `)
 
-// pathIn reads the path that a message begins with; "overrides[0]: checks.guard: ..." has two parts of one.
+// pathIn returns the path that a message begins with. In "overrides[0]: checks.guard: ..." both parts make one path.
 func pathIn(message string) []string {
 	var at []string
 	for {

@@ -16,14 +16,14 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// Linger is the Options.Linger of the bundles that decide. A copy that first empties the folder takes far less.
+// Linger is the Options.Linger of the bundles that decide. A copy that first empties the folder takes far less time.
 const Linger = 30 * time.Second
 
 // Status is the current state of one bundle.
 type Status struct {
 	// Policy is the bundle's name. While its manifest has never been readable it is the folder's or tarball's name.
 	Policy string
-	// Folder is the name of the folder or tarball that gives it.
+	// Folder is the name of the folder or tarball that contains it.
 	Folder string
 	// Revision is in force; empty when none is.
 	Revision string
@@ -50,7 +50,8 @@ type Manager struct {
 	changed func(policy string)
 	maxAge  time.Duration
 	linger  time.Duration
-	watch   func() (*watcher, error)
+	// newWatch is newWatcher, except in tests.
+	newWatch func() (*watcher, error)
 
 	// lastError is the error of the last scan, or nil.
 	lastError atomic.Pointer[scanError]
@@ -76,19 +77,20 @@ type attempt struct {
 	loaded   *Loaded
 	tests    Report
 	problems Problems
-	// notBefore is when refused content may be tried again.
+	// notBefore is the earliest time at which refused content is tried again.
 	notBefore time.Time
 }
 
+// entry is one policy's status and bundle in force.
 type entry struct {
 	status Status
 	// loaded is in force; nil when nothing is.
 	loaded *Loaded
-	// gone is since when no folder gives the policy; zero while one does.
+	// gone is when the policy's folder disappeared. It is zero while a folder has the policy.
 	gone time.Time
 }
 
-// scanError says that the directory or the key cannot be read.
+// scanError is why the directory or the key cannot be read, and since when.
 type scanError struct {
 	text  string
 	since time.Time
@@ -108,12 +110,12 @@ type Options struct {
 	Linger  time.Duration
 }
 
-// NewManager makes a manager that knows no bundle until it scans.
+// NewManager returns a manager that has no bundles until it scans.
 func NewManager(o Options) *Manager {
 	if o.Changed == nil {
 		o.Changed = func(string) {}
 	}
-	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, linger: o.Linger, watch: newWatcher,
+	m := &Manager{dir: o.Dir, key: o.Key, gate: o.Gate, clock: o.Clock, log: o.Log, changed: o.Changed, maxAge: o.MaxAge, linger: o.Linger, newWatch: newWatcher,
 		folders: map[string]*folder{}, turns: newTurns(), loaded: make(chan struct{})}
 	m.active.Store(&map[string]entry{})
 	return m
@@ -122,21 +124,22 @@ func NewManager(o Options) *Manager {
 // Loaded is closed once every bundle of the directory has been tried, good or bad, or has proved slow to load.
 func (m *Manager) Loaded() <-chan struct{} { return m.loaded }
 
-// Loading names the folders and tarballs that are being loaded at this moment; empty when none is.
+// Loading returns the names of the folders and tarballs that are being loaded, joined by commas.
 func (m *Manager) Loading() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return strings.Join(slices.DeleteFunc(sortedKeys(m.folders), func(name string) bool { return m.folders[name].load == nil }), ", ")
+	notLoading := func(name string) bool { return m.folders[name].load == nil }
+	return strings.Join(slices.DeleteFunc(sortedKeys(m.folders), notLoading), ", ")
 }
 
-// Policy gives the bundle in force. Without one the error says why: bundle.invalid with the problems of the
-// newest content, or bundle.missing.
+// Policy returns the bundle in force. Without one, the error is bundle.invalid with the problems of the newest content, or
+// bundle.missing.
 func (m *Manager) Policy(name string) (contract.Policy, *decision.SystemError) {
 	all := *m.active.Load()
 	e, known := all[name]
 	switch {
 	case known && e.loaded != nil:
-		if old := m.tooOld(e.status); old != "" {
+		if old := m.whyTooOld(e.status); old != "" {
 			return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: old}
 		}
 		return e.loaded.Policy, nil
@@ -153,15 +156,16 @@ func (m *Manager) Policy(name string) (contract.Policy, *decision.SystemError) {
 	return nil, &decision.SystemError{Code: decision.CodeBundleMissing, Message: fmt.Sprintf("no bundle is called %q; known: %s", name, have)}
 }
 
-// LastGood gives the last good content of a bundle, and the bundle's status. The content is nil when none was good.
+// LastGood returns the last good version of a bundle, or nil if none was good, and the bundle's status.
 func (m *Manager) LastGood(name string) (*Loaded, Status) {
 	e := (*m.active.Load())[name]
 	return e.loaded, e.status
 }
 
-// tooOld says why a bundle that once was good may not decide any more; empty when it may.
-func (m *Manager) tooOld(s Status) string {
-	age, why := m.clock.Since(s.Good), m.LastError()
+// whyTooOld returns why the last good version of a bundle may no longer decide, or "" if it may.
+func (m *Manager) whyTooOld(s Status) string {
+	age := m.clock.Since(s.Good)
+	why := m.LastError()
 	if len(s.Problems) > 0 {
 		why = s.Problems.Error()
 	}
@@ -171,7 +175,7 @@ func (m *Manager) tooOld(s Status) string {
 	return fmt.Sprintf("the last good bundle is %s old, %s allowed; the newest cannot be taken: %s", age.Round(time.Second), m.maxAge, why)
 }
 
-// LastError tells why the bundle directory or the key cannot be read at present; empty when they can.
+// LastError returns why the bundle directory or the key cannot be read at present, or "".
 func (m *Manager) LastError() string {
 	if t := m.lastError.Load(); t != nil {
 		return t.text
@@ -179,8 +183,8 @@ func (m *Manager) LastError() string {
 	return ""
 }
 
-// note records the outcome of a scan. A repeated error is logged once. The first successful scan clears the error.
-func (m *Manager) note(err error) {
+// recordScanResult stores or clears the error of a scan. A repeated error is logged once.
+func (m *Manager) recordScanResult(err error) {
 	was := m.lastError.Load()
 	switch {
 	case err == nil && was != nil:
@@ -206,19 +210,19 @@ func (m *Manager) Statuses() []Status {
 	return list
 }
 
-// StatusOf gives a bundle's revision in force, and the problems of its newest content. Both may be empty.
+// StatusOf returns a bundle's revision in force, and the problems of its newest content. Both may be empty.
 func (m *Manager) StatusOf(policy string) (revision, problem string) {
 	e := (*m.active.Load())[policy]
 	return e.status.Revision, e.status.Problems.Error()
 }
 
-// Duplicates names the policies that several bundles of one directory give. A Manager refuses all these bundles.
+// Duplicates returns a message for each policy that several bundles of one directory define. A Manager refuses all these bundles.
 func Duplicates(folders []Folder) (messages []string) {
 	tried := map[string]attempt{}
 	for _, f := range folders {
-		tried[f.Name] = identify(f)
+		tried[f.Name] = identifyFolder(f)
 	}
-	byPolicy := overlaps(tried)
+	byPolicy := attemptsByPolicy(tried)
 	for _, policy := range sortedKeys(byPolicy) {
 		for _, p := range byPolicy[policy].problems {
 			messages = append(messages, p.Message)
@@ -227,27 +231,30 @@ func Duplicates(folders []Folder) (messages []string) {
 	return messages
 }
 
-// identify finds a folder's policy name without loading the bundle.
-func identify(f Folder) attempt {
+// identifyFolder returns an attempt with only the folder's policy name. It does not load the bundle.
+func identifyFolder(f Folder) attempt {
 	a := attempt{folder: f.Name, policy: f.likelyPolicy()}
 	if content, err := Read(f); err == nil {
-		a.policy = cmp.Or(content.policy(), a.policy)
+		a.policy = cmp.Or(content.policyName(), a.policy)
 	}
 	return a
 }
 
-// yieldingPrefix begins the folder of a bundle that was shipped later than a platform may have mounted its own of that name.
+// yieldingPrefix begins the folder of a bundle that a later release added. A platform may already have mounted its own bundle of that
+// name, which then wins.
 const yieldingPrefix = "shipped-"
 
-// overlaps gives the attempts by policy. If several folders give one policy, all are refused, unless one of two yields.
-func overlaps(tried map[string]attempt) map[string]attempt {
+// attemptsByPolicy regroups the attempts from folders to policies. If several folders define one policy, all are refused. A folder with
+// yieldingPrefix is ignored in favor of any other.
+func attemptsByPolicy(tried map[string]attempt) map[string]attempt {
 	byName := map[string][]string{}
 	for _, folder := range sortedKeys(tried) {
 		byName[tried[folder].policy] = append(byName[tried[folder].policy], folder)
 	}
 	byPolicy := map[string]attempt{}
 	for policy, folders := range byName {
-		if own := slices.DeleteFunc(slices.Clone(folders), func(name string) bool { return name == yieldingPrefix+policy }); len(own) > 0 {
+		own := slices.DeleteFunc(slices.Clone(folders), func(name string) bool { return name == yieldingPrefix+policy })
+		if len(own) > 0 {
 			folders = own
 		}
 		a := tried[folders[0]]
@@ -260,22 +267,28 @@ func overlaps(tried map[string]attempt) map[string]attempt {
 	return byPolicy
 }
 
-// activate puts the good attempts in force, and removes the policies that no folder gives. The caller holds m.mu.
-func (m *Manager) activate() {
+// activateBundles puts the good attempts in force, and removes the policies that no folder defines. Once every load has ended or is slow,
+// it closes Loaded. The caller holds m.mu.
+func (m *Manager) activateBundles() {
 	attempts := map[string]attempt{}
 	for name, f := range m.folders {
 		a := f.attempt
 		if f.load != nil {
-			a.loaded, a.problems = nil, nil // the status stays as it is
+			// While a load runs, the status stays as it is.
+			a.loaded = nil
+			a.problems = nil
 		}
 		attempts[name] = a
 	}
-	tried, now, before := overlaps(attempts), m.clock.Now(), *m.active.Load()
-	after, gone := make(map[string]entry, len(tried)), m.lingering(before, tried, now)
+	tried := attemptsByPolicy(attempts)
+	now := m.clock.Now()
+	before := *m.active.Load()
+	after := make(map[string]entry, len(tried))
+	gone := m.addLingering(before, tried, now)
 	var changed []string
 	for _, policy := range sortedKeys(tried) {
 		was := before[policy]
-		is := was.after(tried[policy], now)
+		is := was.afterAttempt(tried[policy], now)
 		is.gone = gone[policy]
 		after[policy] = is
 		if was.status.Revision != is.status.Revision || was.status.Problems.Error() != is.status.Problems.Error() {
@@ -301,8 +314,9 @@ func (m *Manager) activate() {
 	m.once.Do(func() { close(m.loaded) })
 }
 
-// lingering adds a failed attempt for each policy that has just lost its folder, so that its last good bundle stays. It returns since when.
-func (m *Manager) lingering(before map[string]entry, tried map[string]attempt, now time.Time) map[string]time.Time {
+// addLingering adds a failed attempt to tried for each policy that lost its folder less than m.linger ago, so that its last good bundle
+// stays. It returns when each folder disappeared.
+func (m *Manager) addLingering(before map[string]entry, tried map[string]attempt, now time.Time) map[string]time.Time {
 	gone := map[string]time.Time{}
 	for policy, e := range before {
 		since := cmp.Or(e.gone, now)
@@ -315,9 +329,11 @@ func (m *Manager) lingering(before map[string]entry, tried map[string]attempt, n
 	return gone
 }
 
-// after gives the entry after an attempt. A good bundle comes into force. A bad bundle only changes the status.
-func (e entry) after(a attempt, now time.Time) entry {
-	e.status.Policy, e.status.Folder, e.status.Tests = a.policy, a.folder, a.tests
+// afterAttempt returns the entry after an attempt. A good bundle comes into force. A bad bundle only changes the status.
+func (e entry) afterAttempt(a attempt, now time.Time) entry {
+	e.status.Policy = a.policy
+	e.status.Folder = a.folder
+	e.status.Tests = a.tests
 	if a.loaded == nil && a.problems == nil {
 		return e
 	}
@@ -328,10 +344,13 @@ func (e entry) after(a attempt, now time.Time) entry {
 		e.status.Problems = a.problems
 		return e
 	}
-	e.status.Problems, e.status.FailingSince, e.status.Good = nil, time.Time{}, now
+	e.status.Problems = nil
+	e.status.FailingSince = time.Time{}
+	e.status.Good = now
 	e.status.Warnings = a.loaded.Bundle.Warnings
 	if revision := a.loaded.Policy.Revision(); revision != e.status.Revision {
-		e.status.Revision, e.status.Since = revision, now
+		e.status.Revision = revision
+		e.status.Since = now
 	}
 	e.loaded = a.loaded
 	return e
@@ -342,5 +361,5 @@ func (m *Manager) logStatus(s Status) {
 		m.log.Error(s.Problems, "bundle refused", "policy", s.Policy, "folder", s.Folder, "revisionInForce", s.Revision)
 		return
 	}
-	m.log.Info("bundle in force", "policy", s.Policy, "folder", s.Folder, "revision", s.Revision, "tests", s.Tests.Passed, "warnings", texts(s.Warnings))
+	m.log.Info("bundle in force", "policy", s.Policy, "folder", s.Folder, "revision", s.Revision, "tests", s.Tests.Passed, "warnings", unquotedTexts(s.Warnings))
 }

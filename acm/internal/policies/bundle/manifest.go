@@ -51,7 +51,7 @@ type Manifest struct {
 	Connection *connection.Hints
 }
 
-// Collector is what a bundle asks of one source of facts.
+// Collector is a bundle's configuration of one source of facts.
 type Collector struct {
 	// MaxAge is how old its facts may be before an available pod's step is deferred as facts.stale. Positive.
 	MaxAge time.Duration
@@ -63,7 +63,7 @@ type Collector struct {
 	Settings map[string]any
 }
 
-// Given are the settings as the collector gets them: with the port, if there is one.
+// Given returns the settings as the collector gets them: with the port, if there is one.
 func (c Collector) Given() map[string]any {
 	if c.Port == 0 {
 		return c.Settings
@@ -143,21 +143,22 @@ func ParseManifest(file string, raw []byte) (Manifest, error) {
 	if ps := repeatedKeys(file, raw); len(ps) > 0 {
 		return Manifest{}, ps
 	}
-	m, texts := f.checked()
+	m, texts := f.toManifest()
 	if len(texts) > 0 {
-		return Manifest{}, atPaths(file, raw, texts)
+		return Manifest{}, problemsAtPaths(file, raw, texts)
 	}
 	return m, nil
 }
 
-// atPaths gives each message the line of the path that the message begins with.
-func atPaths(file string, raw []byte, messages []string) (ps Problems) {
+// problemsAtPaths returns a problem for each message, at the line of the path that the message begins with.
+func problemsAtPaths(file string, raw []byte, messages []string) (ps Problems) {
 	for _, message := range messages {
 		ps = append(ps, Problem{File: file, Line: LineOf(raw, pathIn(message)), Message: message})
 	}
 	return ps
 }
 
+// manifestProblem converts an error of the JSON decoder into a problem with a line.
 func manifestProblem(file string, raw []byte, err error) Problem {
 	p := SyntaxProblem(file, raw, err)
 	var typed *json.UnmarshalTypeError
@@ -175,7 +176,7 @@ func manifestProblem(file string, raw []byte, err error) Problem {
 	return p
 }
 
-// SyntaxProblem adds the line if the error is about the syntax of JSON.
+// SyntaxProblem converts an error into a problem, with the line if it is a JSON syntax error.
 func SyntaxProblem(file string, raw []byte, err error) Problem {
 	p := Problem{File: file, Message: strings.TrimPrefix(err.Error(), "json: ")}
 	if syntax, is := errors.AsType[*json.SyntaxError](err); is {
@@ -191,7 +192,8 @@ func lineAt(raw []byte, offset int64) int {
 	return 1 + bytes.Count(raw[:offset], []byte("\n"))
 }
 
-func (f manifestFile) checked() (Manifest, []string) {
+// toManifest converts and validates the file. It returns a message for each mistake, which begins with the path of the key.
+func (f manifestFile) toManifest() (Manifest, []string) {
 	m := Manifest{Revision: f.Revision, Collectors: map[string]Collector{}, Groups: map[string][]string{}}
 	var texts []string
 	m.Policy, m.Root, texts = checkRoots(f.Roots)
@@ -210,13 +212,14 @@ func (f manifestFile) checked() (Manifest, []string) {
 	}
 	texts = append(texts, a.checkCollectors(m.Collectors)...)
 	texts = append(texts, a.checkGroups(m.Groups)...)
-	if m.Connection = a.Connection; m.Connection.Check() != nil {
-		texts = append(texts, "metadata.assent.connection."+m.Connection.Check().Error())
+	m.Connection = a.Connection
+	if err := m.Connection.Check(); err != nil {
+		texts = append(texts, "metadata.assent.connection."+err.Error())
 	}
 	return m, texts
 }
 
-// regoVersion is 1 unless the manifest, or an entry of it for a file, says otherwise.
+// regoVersion returns 1, unless the manifest sets another version for the bundle or for a file.
 func (f manifestFile) regoVersion() int {
 	for _, v := range f.FileRegoVersions {
 		if v != 1 {
@@ -226,6 +229,7 @@ func (f manifestFile) regoVersion() int {
 	return ptr.Deref(f.RegoVersion, 1)
 }
 
+// checkRoots returns the policy's name and root, and a message for each mistake in the roots.
 func checkRoots(roots []string) (policy, root string, texts []string) {
 	if len(roots) == 0 {
 		return "", "", []string{`roots: missing; without them a bundle owns every document; want ["apps/<policy>", "apps/<policy>_test"]`}
@@ -234,7 +238,8 @@ func checkRoots(roots []string) (policy, root string, texts []string) {
 	if len(segments) != 2 || segments[0] != rootParent || !policyName.MatchString(segments[1]) {
 		return "", "", []string{fmt.Sprintf("roots[0]: %q, want apps/<policy> with a policy name of a-z, 0-9 and _ that begins with a letter", roots[0])}
 	}
-	policy, root = segments[1], rootParent+"/"+segments[1]
+	policy = segments[1]
+	root = rootParent + "/" + segments[1]
 	if tested, ends := strings.CutSuffix(root, "_test"); ends {
 		texts = append(texts, fmt.Sprintf("roots[0]: %q overlaps with the tests of a bundle %s; take a name that does not end in _test", roots[0], tested))
 	}
@@ -246,6 +251,7 @@ func checkRoots(roots []string) (policy, root string, texts []string) {
 	return policy, root, texts
 }
 
+// checkCollectors adds the collectors to into, with kubernetes if it is not declared, and returns a message for each mistake.
 func (a assentMetadata) checkCollectors(into map[string]Collector) (texts []string) {
 	for _, name := range sortedKeys(a.Collectors) {
 		c := a.Collectors[name]
@@ -273,13 +279,14 @@ func (a assentMetadata) checkCollectors(into map[string]Collector) (texts []stri
 			texts = append(texts, field+".settings: "+why)
 		}
 	}
-	if _, said := a.Collectors[facts.Kubernetes]; !said {
+	if _, declared := a.Collectors[facts.Kubernetes]; !declared {
 		into[facts.Kubernetes] = Collector{MaxAge: KubernetesMaxAge}
 	}
 	return append(texts, a.checkHealth()...)
 }
 
-func checkSettings(kind *configurable, c Collector) string {
+// checkSettings returns what is wrong with a collector's settings, or "". kind is nil for a collector without settings.
+func checkSettings(kind *settingsChecker, c Collector) string {
 	if kind == nil {
 		if len(c.Settings) > 0 {
 			return "this collector has none; remove them"
@@ -294,8 +301,9 @@ func checkSettings(kind *configurable, c Collector) string {
 
 // checkHealth refuses members whose health no collector reports: each would count as failing.
 func (a assentMetadata) checkHealth() []string {
-	members, some := a.Collectors["prometheus"].Settings["members"].(map[string]any)
-	if _, told := members["healthy"]; !some || told {
+	members, mapsMembers := a.Collectors["prometheus"].Settings["members"].(map[string]any)
+	_, mapsHealth := members["healthy"]
+	if !mapsMembers || mapsHealth {
 		return nil
 	}
 	for name := range a.Collectors {
@@ -307,6 +315,7 @@ func (a assentMetadata) checkHealth() []string {
 		`want a query such as "up{namespace=\"{namespace}\"}", or of an exporter a series such as "redis_up"`}
 }
 
+// checkGroups adds the groups to into, and returns a message for each mistake.
 func (a assentMetadata) checkGroups(into map[string][]string) (texts []string) {
 	for _, name := range sortedKeys(a.Groups) {
 		field := "metadata.assent.groups." + name
@@ -328,8 +337,8 @@ func splitPath(path string) []string {
 	return strings.Split(strings.Trim(path, "/"), "/")
 }
 
-// within tells whether path lies at or under root, comparing whole segments: a/b/cat is not within a/b/c.
-func within(path, root []string) bool {
+// isAtOrUnder reports whether path lies at or under root. It compares whole segments: a/b/cat is not under a/b/c.
+func isAtOrUnder(path, root []string) bool {
 	return len(path) >= len(root) && slices.Equal(path[:len(root)], root)
 }
 

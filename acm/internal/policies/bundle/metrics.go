@@ -23,15 +23,18 @@ func (m *Manager) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect reports the current status of the bundles.
 func (m *Manager) Collect(ch chan<- prometheus.Metric) {
-	now, unread := m.clock.Now(), 0.0
+	now := m.clock.Now()
+	unread := 0.0
 	if t := m.lastError.Load(); t != nil {
 		unread = now.Sub(t.since).Seconds()
 	}
 	ch <- prometheus.MustNewConstMetric(unreadDesc, prometheus.GaugeValue, unread)
 	for _, s := range m.Statuses() {
-		bad, failing := 0.0, 0.0
+		bad := 0.0
+		failing := 0.0
 		if len(s.Problems) > 0 {
-			bad, failing = 1, now.Sub(s.FailingSince).Seconds()
+			bad = 1
+			failing = now.Sub(s.FailingSince).Seconds()
 		}
 		gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, append([]string{s.Policy}, labels...)...)

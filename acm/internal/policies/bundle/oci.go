@@ -17,9 +17,9 @@ import (
 	"oras.land/oras-go/v2/registry/remote/errcode"
 )
 
-// pull reads an artifact as the OCI distribution specification says. content.ReadAll checks each digest.
-func (r Remote) pull(ctx context.Context, client *auth.Client) (c *Content, err error) {
-	ref, plainHTTP, err := r.reference()
+// pullFromRegistry reads an artifact as the OCI distribution specification says. content.ReadAll checks each digest.
+func (r Remote) pullFromRegistry(ctx context.Context, client *auth.Client) (c *Content, err error) {
+	ref, plainHTTP, err := r.parseReference()
 	if err != nil {
 		return nil, err
 	}
@@ -48,41 +48,46 @@ func (r Remote) pull(ctx context.Context, client *auth.Client) (c *Content, err 
 		if layer.Size > maxDownload {
 			return nil, r.tooLarge()
 		}
-		if raw, err = content.FetchAll(ctx, repository.Blobs(), layer); err != nil {
+		raw, err = content.FetchAll(ctx, repository.Blobs(), layer)
+		if err != nil {
 			return nil, r.loginAdvice(err)
 		}
-		// oras push gives every file the media type of a plain tar, so only the content tells a tarball (RFC 1952).
-		switch title := layer.Annotations[ocispec.AnnotationTitle]; {
-		case !bytes.HasPrefix(raw, []byte{0x1f, 0x8b}):
+		// oras push gives every file the media type of a plain tar, so a tarball is recognized by gzip's magic bytes (RFC 1952).
+		isGzip := bytes.HasPrefix(raw, []byte{0x1f, 0x8b})
+		title := layer.Annotations[ocispec.AnnotationTitle]
+		switch {
+		case !isGzip:
 			files[strings.TrimPrefix(title, "./")] = raw
 		case c != nil:
 			return nil, problemsIn(r.Name, "the image has several tarballs; push one bundle")
 		default:
 			// oras push packs a folder under its name, which is the title.
-			if c, err = unpackFolder(r.Name, raw, path.Clean(title)+"/"); err != nil {
+			c, err = unpackFolder(r.Name, raw, path.Clean(title)+"/")
+			if err != nil {
 				return nil, err
 			}
 		}
 	}
-	if delete(files, ""); c == nil {
+	delete(files, "") // layers without a title
+	if c == nil {
 		return ContentOf(r.Name, files)
 	}
 	return c, nil
 }
 
-// withToken shows a fixed token unasked: a proxy before a registry may send no challenge.
+// withToken sends a fixed token without waiting for a challenge: a proxy in front of a registry may send none.
 type withToken struct {
 	remote.Client
 	token string
 }
 
-// Do is for remote.Client.
+// Do sends the request with the token.
 func (c withToken) Do(request *http.Request) (*http.Response, error) {
 	request.Header.Set("Authorization", "Bearer "+c.token)
 	return c.Client.Do(request)
 }
 
-// loginAdvice says what to do about a refusal. It drops the server's own words, which may repeat the login.
+// loginAdvice adds advice to an error about the login. It drops the server's own text, which may repeat the login.
 func (r Remote) loginAdvice(err error) error {
 	refusal, answered := errors.AsType[*errcode.ErrorResponse](err)
 	if answered {
@@ -90,8 +95,10 @@ func (r Remote) loginAdvice(err error) error {
 		at.RawQuery = ""
 		err = fmt.Errorf("%s %s: answers %d %s", refusal.Method, at.Redacted(), refusal.StatusCode, http.StatusText(refusal.StatusCode))
 	}
+	loginRefused := answered && (refusal.StatusCode == http.StatusUnauthorized || refusal.StatusCode == http.StatusForbidden)
+	loginMissing := errors.Is(err, auth.ErrBasicCredentialNotFound)
 	switch {
-	case !errors.Is(err, auth.ErrBasicCredentialNotFound) && (!answered || refusal.StatusCode != http.StatusUnauthorized && refusal.StatusCode != http.StatusForbidden):
+	case !loginMissing && !loginRefused:
 		return err
 	case r.Login == auth.EmptyCredential:
 		return fmt.Errorf("%w; name a Secret with the registry's login in secretRef", err)

@@ -24,7 +24,7 @@ type Problem struct {
 	OutdatedTest bool `json:",omitempty"`
 }
 
-// String gives "file:line: message".
+// String returns "file:line: message".
 func (p Problem) String() string {
 	switch {
 	case p.File == "":
@@ -41,14 +41,14 @@ type Problems []Problem
 
 // Error joins the problems with "; ", the first five at most.
 func (ps Problems) Error() string {
-	const most = 5
-	if len(ps) > most {
-		return fmt.Sprintf("%v; and %d more", ps[:most], len(ps)-most)
+	const maxListed = 5
+	if len(ps) > maxListed {
+		return fmt.Sprintf("%v; and %d more", ps[:maxListed], len(ps)-maxListed)
 	}
-	return strings.Join(texts(ps), "; ")
+	return strings.Join(unquotedTexts(ps), "; ")
 }
 
-// ProblemsOf gives the single faults in err: those of a Problems, or err itself as one.
+// ProblemsOf returns the problems in err: those of a Problems, or err itself as one.
 func ProblemsOf(err error) Problems {
 	if err == nil {
 		return nil
@@ -66,34 +66,37 @@ func problemsIn(file, format string, args ...any) Problems {
 func problemAt(loc *ast.Location, format string, args ...any) Problem {
 	p := Problem{Message: fmt.Sprintf(format, args...)}
 	if loc != nil {
-		p.File, p.Line = loc.File, loc.Row
+		p.File = loc.File
+		p.Line = loc.Row
 	}
 	return p
 }
 
-// add appends a problem unless the list has it already.
-func (ps *Problems) add(loc *ast.Location, format string, args ...any) {
+// addOnce appends a problem unless the list has it already.
+func (ps *Problems) addOnce(loc *ast.Location, format string, args ...any) {
 	if p := problemAt(loc, format, args...); !slices.Contains(*ps, p) {
 		*ps = append(*ps, p)
 	}
 }
 
-// fromOPA keeps place and text of OPA's own errors and drops its error classes, which tell a policy author nothing.
+// fromOPA converts OPA's errors into problems. It keeps their place and text, and drops their error classes, which are of no use to a
+// policy's author.
 func fromOPA(err error) Problems {
 	if many, is := errors.AsType[ast.Errors](err); is {
 		ps := make(Problems, 0, len(many))
 		for _, e := range many {
-			ps = append(ps, problemAt(e.Location, "%s", describe(e)))
+			ps = append(ps, problemAt(e.Location, "%s", describeOPAError(e)))
 		}
-		return ps.sorted()
+		return ps.sortByPlace()
 	}
 	if one, is := errors.AsType[*ast.Error](err); is {
-		return Problems{problemAt(one.Location, "%s", describe(one))}
+		return Problems{problemAt(one.Location, "%s", describeOPAError(one))}
 	}
 	return Problems{{Message: err.Error()}}
 }
 
-func describe(e *ast.Error) string {
+// describeOPAError returns OPA's message with its details, or with a hint for a common mistake.
+func describeOPAError(e *ast.Error) string {
 	if name, undefined := strings.CutPrefix(e.Message, "undefined function "); undefined {
 		return e.Message + undefinedHint(name)
 	}
@@ -104,7 +107,7 @@ func describe(e *ast.Error) string {
 		return e.Message
 	}
 	if d, ok := e.Details.(*ast.RefErrInvalidDetail); ok && len(d.OneOf) > 0 {
-		return fmt.Sprintf("%s has no field %s", d.Ref[:d.Pos], Suggest(texts(d.Ref)[d.Pos], texts(d.OneOf)))
+		return fmt.Sprintf("%s has no field %s", d.Ref[:d.Pos], Suggest(unquotedTexts(d.Ref)[d.Pos], unquotedTexts(d.OneOf)))
 	}
 	lines := e.Details.Lines()
 	for i := range lines {
@@ -113,22 +116,26 @@ func describe(e *ast.Error) string {
 	return e.Message + " (" + strings.Join(lines, " ") + ")"
 }
 
-// unsafeHint says what OPA means by an unsafe variable.
+// unsafeHint returns an explanation of what OPA calls an unsafe variable.
 func unsafeHint(name string) string {
-	imported := map[string]string{libraryRoot: "data.acm", "testing": "data.acm.testing"}[name]
-	if imported != "" {
-		return ": it is not imported; write below the package: import " + imported
+	const notImported = ": it is not imported; write below the package: import "
+	switch name {
+	case libraryRoot:
+		return notImported + "data.acm"
+	case "testing":
+		return notImported + "data.acm.testing"
 	}
 	return fmt.Sprintf(": nothing gives it a value; write `%s := ...`, or correct the name", name)
 }
 
-func (ps Problems) sorted() Problems {
+// sortByPlace sorts the problems in place by file and line, and returns them.
+func (ps Problems) sortByPlace() Problems {
 	slices.SortStableFunc(ps, func(a, b Problem) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) })
 	return ps
 }
 
-// undefinedHint tells forbidden built-ins from unknown functions. An argument shadows an imported package of the same
-// name, and OPA then reports the package's function as undefined.
+// undefinedHint returns why a function is undefined: it is a forbidden built-in, it does not exist, or it is shadowed. An argument
+// shadows an imported package of the same name, and OPA then reports the package's function as undefined.
 func undefinedHint(name string) string {
 	if ast.BuiltinMap[name] != nil {
 		return "; a policy has no network, clock or chance: the time is input.now"
@@ -142,8 +149,8 @@ func undefinedHint(name string) string {
 	return "; no rule of this package and no built-in is called so"
 }
 
-// texts writes values without quotes.
-func texts[T any](values []T) []string {
+// unquotedTexts formats each value, without quotes around strings.
+func unquotedTexts[T any](values []T) []string {
 	all := make([]string, len(values))
 	for i, v := range values {
 		all[i] = fmt.Sprint(v)

@@ -37,7 +37,7 @@ type Folder struct {
 	Path string
 	// Tarball marks a file as `opa build` writes it.
 	Tarball bool
-	// alone: the tarball is all that its volume holds.
+	// alone is true if the tarball is the only one in its volume.
 	alone bool
 }
 
@@ -59,8 +59,8 @@ type Content struct {
 	sameRules *Bundle
 }
 
-// Folders lists the bundles of a directory in order of name. A directory that is itself a bundle gives itself, and so
-// does a tarball. An error means that the directory could not be read, which says nothing about the bundles in it.
+// Folders lists the bundles of a directory in order of name. For a directory that is itself a bundle, or for a tarball, it returns only
+// that. An error means that the directory could not be read, which says nothing about the bundles in it.
 func Folders(dir string) ([]Folder, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		if !isTarball(info, dir) {
@@ -68,7 +68,7 @@ func Folders(dir string) ([]Folder, error) {
 		}
 		return []Folder{{Name: filepath.Base(dir), Path: dir, Tarball: true}}, nil
 	}
-	base, err := resolve(dir)
+	base, err := resolveMount(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func Folders(dir string) ([]Folder, error) {
 	return found, nil
 }
 
-// foldersAt gives what one entry of a bundle directory holds: a bundle, tarballs in a volume of their own, or nothing.
+// foldersAt returns the bundles in one entry of a bundle directory: one folder or tarball, the tarballs of a volume, or none.
 func foldersAt(base, name string) ([]Folder, error) {
 	if strings.HasPrefix(name, ".") {
 		return nil, nil
@@ -105,7 +105,7 @@ func foldersAt(base, name string) ([]Folder, error) {
 	case !info.IsDir():
 		return nil, nil
 	}
-	resolved, err := resolve(full)
+	resolved, err := resolveMount(full)
 	if err != nil {
 		return nil, err
 	}
@@ -152,8 +152,9 @@ func (f Folder) likelyPolicy() string {
 	return strings.TrimSuffix(path.Base(f.Name), tarballSuffix)
 }
 
-// resolve follows the kubelet's link once, so that everything read afterwards is of one version.
-func resolve(dir string) (string, error) {
+// resolveMount returns the directory's real path. It follows the kubelet's ..data link once, so that everything read afterwards is of one
+// version.
+func resolveMount(dir string) (string, error) {
 	target := filepath.Join(dir, swapLink)
 	if _, err := os.Lstat(target); err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -182,8 +183,8 @@ func hasRego(dir string) bool {
 	return err == nil && len(matches) > 0
 }
 
-// Read reads all files of a bundle that matter: the manifest, Rego, data and signatures. Others, such as a README, are
-// left out. An error that is not a Problems comes from the file system and is worth a retry.
+// Read reads a bundle's manifest, Rego, data and signatures. Other files, such as a README, are left out. An error that is not a Problems
+// comes from the file system, and can be retried.
 func Read(f Folder) (*Content, error) {
 	c := &Content{Name: f.Name, Files: map[string][]byte{}}
 	read := c.readFolder
@@ -196,19 +197,19 @@ func Read(f Folder) (*Content, error) {
 		}
 		return nil, fmt.Errorf("reading bundle %s: %w", f.Name, err)
 	}
-	c.Digest = digest(c.Files)
+	c.Digest = digestOfFiles(c.Files)
 	return c, nil
 }
 
-// Editable says whether a file of a bundle is a rule or data that decides: no manifest, and nothing of the tests.
+// Editable reports whether a file of a bundle has rules or data that decide. The manifest and the files of tests do not.
 func Editable(rel string) bool { return rel != manifestName && !OfTests(rel) }
 
-// OfTests says whether a file of a bundle is a test, or data of tests.
+// OfTests reports whether a file of a bundle is a test, or data of tests.
 func OfTests(rel string) bool {
 	return strings.HasSuffix(rel, testSuffix) || strings.Contains(rel, testFolderSuffix+"/")
 }
 
-// Edited is a copy with other texts for some files, and without the signatures, which would not fit.
+// Edited returns a copy with other texts for some files. The copy has no signatures, since they would not match.
 func (c *Content) Edited(texts map[string]string) (*Content, error) {
 	edited := &Content{Name: c.Name, Files: maps.Clone(c.Files)}
 	for _, rel := range sortedKeys(texts) {
@@ -217,7 +218,7 @@ func (c *Content) Edited(texts map[string]string) (*Content, error) {
 		}
 		edited.Files[rel] = []byte(texts[rel])
 	}
-	edited.Digest = digest(edited.Files)
+	edited.Digest = digestOfFiles(edited.Files)
 	return edited, nil
 }
 
@@ -236,7 +237,7 @@ func (c *Content) readFolder(dir string) error {
 			}
 			return nil
 		}
-		return c.add(filepath.ToSlash(rel), func() ([]byte, error) { return c.readRegular(rel, full) })
+		return c.addFile(filepath.ToSlash(rel), func() ([]byte, error) { return c.readRegular(rel, full) })
 	})
 }
 
@@ -254,8 +255,8 @@ func (c *Content) readRegular(rel, full string) ([]byte, error) {
 	return os.ReadFile(full)
 }
 
-// add keeps a file if it matters; only then it is read.
-func (c *Content) add(rel string, read func() ([]byte, error)) error {
+// addFile stores a file if it belongs to a bundle. It calls read only then.
+func (c *Content) addFile(rel string, read func() ([]byte, error)) error {
 	// macOS keeps a file's attributes in a second file, ._NAME, in archives and on foreign disks (AppleDouble, RFC 1740).
 	if strings.HasPrefix(path.Base(rel), "._") {
 		return nil
@@ -263,9 +264,9 @@ func (c *Content) add(rel string, read func() ([]byte, error)) error {
 	if rel == manifestKey {
 		rel = manifestName
 	}
-	if !matters(rel) && rel != signaturesName {
+	if !isBundleFile(rel) && rel != signaturesName {
 		// OPA would skip it too, and its rules or thresholds would be off unnoticed.
-		if lower := strings.ToLower(rel); matters(lower) {
+		if lower := strings.ToLower(rel); isBundleFile(lower) {
 			return problemsIn(path.Join(c.Name, rel), "would not be read; name it %s, or remove it", path.Base(lower))
 		}
 		return nil
@@ -280,7 +281,8 @@ func (c *Content) add(rel string, read func() ([]byte, error)) error {
 	if err != nil {
 		return err
 	}
-	if c.size += int64(len(raw)); c.size > maxBundleBytes {
+	c.size += int64(len(raw))
+	if c.size > maxBundleBytes {
 		return problemsIn(c.Name, "larger than %d MiB", maxBundleBytes>>20)
 	}
 	if rel == signaturesName {
@@ -291,7 +293,8 @@ func (c *Content) add(rel string, read func() ([]byte, error)) error {
 	return nil
 }
 
-func matters(rel string) bool {
+// isBundleFile reports whether the file is the manifest, Rego or data.
+func isBundleFile(rel string) bool {
 	return rel == manifestName || strings.HasSuffix(rel, regoSuffix) || isData(rel)
 }
 
@@ -303,7 +306,8 @@ func isData(rel string) bool {
 	return false
 }
 
-func digest(files map[string][]byte) string {
+// digestOfFiles returns the SHA-256 of the files' names and contents, in hex.
+func digestOfFiles(files map[string][]byte) string {
 	sum := sha256.New()
 	for _, n := range sortedKeys(files) {
 		// Lengths keep two different splits of the same bytes apart.

@@ -20,13 +20,14 @@ import (
 // computes that for every run of the tests. A file has it only for opa test, which cannot run a collector.
 const recordingsKey, collectedKey = "recordings", "collected"
 
-// testData is the file for a key below the root of the tests.
-func (m Manifest) testData(key string) string {
+// testDataFile returns the path of the file for a key below the root of the tests.
+func (m Manifest) testDataFile(key string) string {
 	return path.Join(m.Root+testFolderSuffix, key, dataName)
 }
 
-// recordings is nil for a bundle without any. One from before recordings may have other data under that key.
-func (b *Bundle) recordings() map[string]any {
+// recordingsByName returns the bundle's recordings, or nil if it has none. A bundle from before recordings existed may have other data
+// under that key.
+func (b *Bundle) recordingsByName() map[string]any {
 	all := objectIn(b.allData, rootParent, b.Manifest.Policy+testFolderSuffix, recordingsKey)
 	for name := range all {
 		if objectIn(all, name)["answers"] != nil {
@@ -58,9 +59,10 @@ func (m Manifest) forReplay() contract.Manifest {
 	return contract.Manifest{Collectors: specs}
 }
 
-// showUnknown adds to a failing test why facts of a recording that it names are unknown. The test only sees that they are absent.
+// showUnknown adds to the message of a failing test why facts of its recordings are unknown. The test itself only sees that they are
+// absent.
 func (b *Bundle) showUnknown(ctx context.Context, results []TestResult) {
-	recordings := b.recordings()
+	recordings := b.recordingsByName()
 	shown := 0
 	for i := range results {
 		t := &results[i]
@@ -92,7 +94,7 @@ func (b *Bundle) recordingsOf(t *TestResult) []string {
 			}
 		}
 	}
-	all := sortedKeys(b.recordings())
+	all := sortedKeys(b.recordingsByName())
 	names := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !strings.Contains(source, name) })
 	if len(names) == 0 {
 		names = all
@@ -100,9 +102,10 @@ func (b *Bundle) recordingsOf(t *TestResult) []string {
 	return names[:min(len(names), maxShown)]
 }
 
-// collected gives a spec for testing.world for each recording; nil without any.
-func (b *Bundle) collected(ctx context.Context) (all map[string]any, _ error) {
-	recordings := b.recordings()
+// collectRecordings runs the collectors on each recording, and returns a spec for testing.world for each. It returns nil without
+// recordings.
+func (b *Bundle) collectRecordings(ctx context.Context) (all map[string]any, _ error) {
+	recordings := b.recordingsByName()
 	if recordings == nil {
 		return nil, nil
 	}
@@ -114,7 +117,7 @@ func (b *Bundle) collected(ctx context.Context) (all map[string]any, _ error) {
 			specs[name], err = r.Collected(ctx, m)
 		}
 		if err != nil {
-			return nil, problemsIn(path.Join(b.Folder, b.Manifest.testData(recordingsKey)), "%s: %v", name, err)
+			return nil, problemsIn(path.Join(b.Folder, b.Manifest.testDataFile(recordingsKey)), "%s: %v", name, err)
 		}
 		specs[name]["policy"] = b.Manifest.Policy
 	}
@@ -125,9 +128,9 @@ func (b *Bundle) collected(ctx context.Context) (all map[string]any, _ error) {
 	return all, err
 }
 
-// dataOfTests is all data of the bundle, with what is collected of its recordings.
+// dataOfTests returns all data of the bundle, with the facts that are collected from its recordings.
 func (b *Bundle) dataOfTests(ctx context.Context) (map[string]any, error) {
-	collected, err := b.collected(ctx)
+	collected, err := b.collectRecordings(ctx)
 	if collected == nil {
 		return b.allData, err
 	}
@@ -138,17 +141,17 @@ func (b *Bundle) dataOfTests(ctx context.Context) (map[string]any, error) {
 	return map[string]any{rootParent: apps}, nil
 }
 
-// CollectedFile is the file that opa test needs for the content's recordings. The path is empty if there are none, or if the content has
-// that file as it should be.
+// CollectedFile returns the file that opa test needs for the content's recordings. The path is empty if there are no recordings, or if
+// the content's file is up to date.
 func (c *Content) CollectedFile(ctx context.Context) (rel string, text []byte, _ error) {
 	b, err := c.Uncompiled()
 	if err != nil {
 		return "", nil, err
 	}
-	collected, err := b.collected(ctx)
+	collected, err := b.collectRecordings(ctx)
 	if collected == nil || reflect.DeepEqual(collected, objectIn(b.allData, rootParent, b.Manifest.Policy+testFolderSuffix, collectedKey)) {
 		return "", nil, err
 	}
-	text, err = indented(collected)
-	return b.Manifest.testData(collectedKey), text, err
+	text, err = indentedJSON(collected)
+	return b.Manifest.testDataFile(collectedKey), text, err
 }

@@ -47,7 +47,8 @@ func Shipped(bundles fs.FS, policy string) (*Content, error) {
 		if e.IsDir() || OfTests(e.Name()) {
 			continue
 		}
-		if files[e.Name()], err = fs.ReadFile(bundles, path.Join(folder, e.Name())); err != nil {
+		files[e.Name()], err = fs.ReadFile(bundles, path.Join(folder, e.Name()))
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -88,7 +89,8 @@ func (g Gate) testAsReleased(ctx context.Context, commit string, c *Content, pol
 		return err
 	}
 	if c.OverShipped != nil {
-		if c, err = extendReleased(files, policy, *c.OverShipped); err != nil {
+		c, err = extendReleased(files, policy, *c.OverShipped)
+		if err != nil {
 			return err
 		}
 	}
@@ -100,26 +102,27 @@ func (g Gate) testAsReleased(ctx context.Context, commit string, c *Content, pol
 	if err != nil {
 		return err
 	}
-	if err := b.parse(c); err != nil {
+	if err := b.parseModules(c); err != nil {
 		return err
 	}
-	compiler, err := library.compiled(b.allData, true, library.modules, library.testing, b.modules, b.tests)
+	compiler, err := library.compileModules(b.allData, true, library.modules, library.testing, b.modules, b.tests)
 	if err != nil {
 		return err
 	}
 	data := b.allData // with the facts that the collectors of that time made of the recordings, if a file has them
 	if objectIn(data, rootParent, policy+testFolderSuffix, collectedKey) == nil {
-		if data, err = b.dataOfTests(ask.AsReleased(ctx)); err != nil {
+		data, err = b.dataOfTests(ask.AsReleased(ctx))
+		if err != nil {
 			return err
 		}
 	}
-	ctx, steps := g.metered(ctx, nil)
+	ctx, steps := g.withStepLimit(ctx, nil)
 	defer steps.stop(nil)
 	results, err := runTests(ctx, b, compiler, data, steps)
 	if err != nil {
 		return err
 	}
-	return summarize(results).problems()
+	return summarizeResults(results).failuresAsError()
 }
 
 // ReleasedLibrary reads the library in the result of ReleasedFiles.
@@ -148,9 +151,9 @@ func extendReleased(files fs.FS, policy string, e Extension) (*Content, error) {
 	return (&Loaded{Bundle: b, Content: shipped}).Extended(e)
 }
 
-// outdated returns a warning for each failed test.
-func (r Report) outdated() Problems {
-	warnings := ProblemsOf(r.problems())
+// outdatedTestWarnings returns a warning for each failed test.
+func (r Report) outdatedTestWarnings() Problems {
+	warnings := ProblemsOf(r.failuresAsError())
 	for i := range warnings {
 		warnings[i].OutdatedTest = true
 		warnings[i].Message = fmt.Sprintf("a default has changed, so correct this test, which passed before: %s", warnings[i].Message)

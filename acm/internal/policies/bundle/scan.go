@@ -11,23 +11,23 @@ import (
 	"assent.dev/assent/acm/internal/process/recovery"
 )
 
-// retryFactor times as long as a refused bundle took passes before the same content is tried again.
+// retryFactor delays the retry of refused content: the wait is this many times as long as the load took.
 const retryFactor = 10
 
-// folder is what is known of one folder or tarball.
+// folder is the state of one folder or tarball.
 type folder struct {
 	attempt
-	// load is that of the newest content; nil when it has ended.
+	// load is the running load of the newest content, or nil.
 	load *load
-	// unread: the last scan could not read it.
+	// unread is true if the last scan could not read the folder.
 	unread bool
 }
 
-// load is one content on its way through the gate.
+// load is one running pass of a content through the gate.
 type load struct {
 	digest string
 	cancel context.CancelFunc
-	// slow: the ACM gets ready without it.
+	// slow is true once the load has exceeded its turn. The ACM then gets ready without it.
 	slow bool
 }
 
@@ -35,16 +35,17 @@ type load struct {
 // only when retry is set. An error means that the directory, a folder or the key could not be read or ctx ended; what was in
 // force stays. Scan must not be called while Run or another Scan runs.
 func (m *Manager) Scan(ctx context.Context, retry bool) error {
-	err := m.begin(ctx, retry)
+	err := m.startScan(ctx, retry)
 	m.loads.Wait()
 	return cmp.Or(err, ctx.Err())
 }
 
-// begin is Scan, but does not wait for the loads.
-func (m *Manager) begin(ctx context.Context, retry bool) (err error) {
-	defer func() { m.note(err) }()
+// startScan is Scan, but does not wait for the loads.
+func (m *Manager) startScan(ctx context.Context, retry bool) (err error) {
+	defer func() { m.recordScanResult(err) }()
 	gate := m.gate
-	if gate.Key, err = m.key.Read(); err != nil {
+	gate.Key, err = m.key.Read()
+	if err != nil {
 		return err
 	}
 	found, err := Folders(m.dir)
@@ -53,22 +54,23 @@ func (m *Manager) begin(ctx context.Context, retry bool) (err error) {
 	}
 	var readings []reading
 	for _, f := range found {
-		r := m.read(f, gate.Key)
-		readings, err = append(readings, r), errors.Join(err, r.err)
+		r := m.readBundle(f, gate.Key)
+		readings = append(readings, r)
+		err = errors.Join(err, r.err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.folders, func(name string, f *folder) bool {
 		gone := !slices.ContainsFunc(found, func(there Folder) bool { return there.Name == name })
 		if gone {
-			f.callOff()
+			f.cancelLoad()
 		}
 		return gone
 	})
 	for _, r := range readings {
-		m.take(ctx, gate, r, retry)
+		m.handleReading(ctx, gate, r, retry)
 	}
-	m.activate()
+	m.activateBundles()
 	return err
 }
 
@@ -78,112 +80,123 @@ type reading struct {
 	content        *Content
 	policy, digest string
 	problems       Problems
-	// err is a failure of the file system, which may pass.
+	// err is a failure of the file system, which may be temporary.
 	err      error
 	panicked *recovery.Panic
 }
 
-func (m *Manager) read(f Folder, key *Key) (r reading) {
+// readBundle reads one folder or tarball. A panic becomes a problem.
+func (m *Manager) readBundle(f Folder, key *Key) (r reading) {
 	r.Folder = f
-	defer recovery.Catch(func(p *recovery.Panic) { r.problems, r.panicked = panicked(f.Name, p), p })
+	defer recovery.Catch(func(p *recovery.Panic) {
+		r.problems = panicProblems(f.Name, p)
+		r.panicked = p
+	})
 	content, err := Read(f)
 	switch {
 	case errors.As(err, &r.problems):
 	case err != nil:
-		r.err, r.problems = err, problemsIn(f.Name, "%v", err)
+		r.err = err
+		r.problems = problemsIn(f.Name, "%v", err)
 	default:
-		r.content, r.digest, r.policy = content, key.digestOf(content), content.policy()
+		r.policy = content.policyName()
+		r.digest = key.digestOf(content)
+		r.content = content
 	}
 	return r
 }
 
-// policy is empty if the manifest cannot be read.
-func (c *Content) policy() string {
+// policyName returns the name in the content's manifest, or "" if the manifest cannot be read.
+func (c *Content) policyName() string {
 	if manifest, err := ParseManifest(manifestName, c.Files[manifestName]); err == nil {
 		return manifest.Policy
 	}
 	return ""
 }
 
-func panicked(folder string, p *recovery.Panic) Problems {
+func panicProblems(folder string, p *recovery.Panic) Problems {
 	return problemsIn(folder, "loading it makes this ACM fail, whose log says where: %v", p)
 }
 
-// take begins a load if the reading needs one. The caller holds m.mu.
-func (m *Manager) take(ctx context.Context, gate Gate, r reading, retry bool) {
+// handleReading starts, keeps or cancels the folder's load, as the reading requires. The caller holds m.mu.
+func (m *Manager) handleReading(ctx context.Context, gate Gate, r reading, retry bool) {
 	f, known := m.folders[r.Name]
 	if !known {
-		// With its policy's name, so that neither of two new folders for one policy becomes active.
+		// The policy's name is set at once, so that neither of two new folders for one policy becomes active.
 		f = &folder{attempt: attempt{folder: r.Name, policy: cmp.Or(r.policy, r.likelyPolicy())}}
 		m.folders[r.Name] = f
 	}
-	// One reading may fail because a mounted volume is being swapped.
-	passing := r.err != nil && known && !f.unread
+	// A single failure is ignored: a mounted volume may have been swapped during the reading.
+	firstFailure := r.err != nil && known && !f.unread
 	f.unread = r.err != nil
 	next := attempt{folder: r.Name, policy: cmp.Or(r.policy, f.policy), digest: r.digest, problems: r.problems}
 	switch {
-	case passing:
+	case firstFailure:
 	case r.problems != nil:
-		f.callOff()
-		m.record(f, next, r.panicked)
-	case f.load != nil && f.load.digest == r.digest:
+		f.cancelLoad()
+		m.recordAttempt(f, next, r.panicked)
+	case f.load != nil && f.load.digest == r.digest: // this content is already being loaded
 	case f.digest != r.digest:
-		m.start(ctx, gate, f, next, r.content)
+		m.startLoad(ctx, gate, f, next, r.content)
 	case f.problems != nil && retry && !m.clock.Now().Before(f.notBefore):
-		m.start(ctx, gate, f, next, r.content)
+		m.startLoad(ctx, gate, f, next, r.content)
 	default:
-		f.callOff() // the edit was taken back
+		f.cancelLoad() // the edit was reverted
 	}
 }
 
-func (f *folder) callOff() {
+func (f *folder) cancelLoad() {
 	if f.load != nil {
 		f.load.cancel()
 		f.load = nil
 	}
 }
 
-// record keeps a result. The same panic is logged once. The caller holds m.mu.
-func (m *Manager) record(f *folder, a attempt, p *recovery.Panic) {
+// recordAttempt stores the result of a load. The same panic is logged once. The caller holds m.mu.
+func (m *Manager) recordAttempt(f *folder, a attempt, p *recovery.Panic) {
 	if p != nil && f.problems.Error() != a.problems.Error() {
 		m.log.Error(p, "loading a bundle panicked", "folder", a.folder, "stack", p.Stack)
 	}
 	f.attempt = a
 }
 
-// start loads in the background. The caller holds m.mu.
-func (m *Manager) start(ctx context.Context, gate Gate, f *folder, a attempt, c *Content) {
-	// Or each edit of tests that never end would take another CPU from the decisions.
+// startLoad cancels the folder's running load, and loads the content in the background. The caller holds m.mu.
+func (m *Manager) startLoad(ctx context.Context, gate Gate, f *folder, a attempt, c *Content) {
+	// After a slow load, the next has low priority. Otherwise each edit of tests that never end would take another CPU from the decisions.
 	gate.lowPriority = f.load != nil && f.load.slow
-	f.callOff()
+	f.cancelLoad()
 	ctx, cancel := context.WithCancel(ctx)
 	l := &load{digest: a.digest, cancel: cancel, slow: gate.lowPriority}
 	f.load = l
-	slow := func() {
+	markSlow := func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if !l.slow && f.load == l {
 			l.slow = true
-			m.activate()
+			m.activateBundles()
 		}
 	}
 	m.loads.Go(func() {
 		defer cancel()
-		o := m.turns.run(ctx, a.folder, slow, func(ctx context.Context) outcome { return gate.pass(ctx, c) })
+		o := m.turns.runInTurn(ctx, a.folder, markSlow, func(ctx context.Context) outcome { return gate.tryMounted(ctx, c) })
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if f.load != l {
 			return
 		}
-		if f.load = nil; ctx.Err() == nil {
-			a.loaded, a.tests, a.problems, a.notBefore = o.loaded, o.tests, o.problems, m.clock.Now().Add(retryFactor*o.took)
-			m.record(f, a, o.panicked)
-			m.activate()
+		f.load = nil
+		if ctx.Err() == nil {
+			a.loaded = o.loaded
+			a.tests = o.tests
+			a.problems = o.problems
+			a.notBefore = m.clock.Now().Add(retryFactor * o.took)
+			m.recordAttempt(f, a, o.panicked)
+			m.activateBundles()
 		}
 	})
 }
 
-// outcome is that of one pass through the gate.
+// outcome is the result of one pass through the gate.
 type outcome struct {
 	loaded   *Loaded
 	tests    Report
@@ -192,13 +205,17 @@ type outcome struct {
 	took     time.Duration
 }
 
-// pass takes a mounted bundle through the gate. One that causes a panic is refused.
-// The heap is not watched here: only the whole heap can be measured, so a load would be stopped for what others took.
-func (g Gate) pass(ctx context.Context, c *Content) (o outcome) {
-	defer func(began time.Time) { o.took = system.Since(began) }(system.Now())
-	defer recovery.Catch(func(p *recovery.Panic) { o.problems, o.panicked = panicked(c.Name, p), p })
+// tryMounted takes a mounted bundle through the gate. A bundle that causes a panic is refused.
+// The heap is not watched here: only the whole heap can be measured, so a load would be stopped for what others allocated.
+func (g Gate) tryMounted(ctx context.Context, c *Content) (o outcome) {
+	began := system.Now()
+	defer func() { o.took = system.Since(began) }()
+	defer recovery.Catch(func(p *recovery.Panic) {
+		o.problems = panicProblems(c.Name, p)
+		o.panicked = p
+	})
 	var err error
-	o.loaded, o.tests, err = g.inTime(ctx, c, g.loadMounted)
+	o.loaded, o.tests, err = g.verifyAndLoad(ctx, c, g.loadMounted)
 	o.problems = ProblemsOf(err)
 	return o
 }

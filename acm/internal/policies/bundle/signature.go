@@ -20,7 +20,7 @@ const DefaultAlgorithm = "RS256"
 // keyID names the only key, so the key name in a signature does not matter.
 const keyID = "default"
 
-// KeyFile says which key bundles must be signed with, in OPA's scheme. The zero value asks for no signature.
+// KeyFile names the key that bundles must be signed with, in OPA's scheme. The zero value requires no signature.
 type KeyFile struct {
 	// Path names a PEM file with public keys or certificates, or a secret for the HS algorithms. Every byte of a secret
 	// counts. Any of several keys is accepted, so keys can be rotated.
@@ -31,7 +31,7 @@ type KeyFile struct {
 	Scope string
 }
 
-// Key verifies signatures. A nil Key accepts everything. It is never changed once made.
+// Key verifies signatures. A nil Key accepts everything. A Key is never changed.
 type Key struct {
 	// configs has one key each.
 	configs []*opa.VerificationConfig
@@ -40,7 +40,7 @@ type Key struct {
 	algorithm string
 }
 
-// Read reads the key as it is now; nil when no signature is asked for.
+// Read returns the key that the file has now, or nil if no signature is required.
 func (f KeyFile) Read() (*Key, error) {
 	if f.Path == "" {
 		if f.Algorithm != "" || f.Scope != "" {
@@ -57,7 +57,7 @@ func (f KeyFile) Read() (*Key, error) {
 }
 
 func newKey(raw []byte, algorithm, scope string) *Key {
-	k := &Key{algorithm: algorithm, digest: digest(map[string][]byte{"key": raw, "algorithm": []byte(algorithm), "scope": []byte(scope)})}
+	k := &Key{algorithm: algorithm, digest: digestOfFiles(map[string][]byte{"key": raw, "algorithm": []byte(algorithm), "scope": []byte(scope)})}
 	for _, one := range splitPEM(raw) {
 		all := map[string]*opa.KeyConfig{keyID: {Key: string(one), Algorithm: algorithm, Scope: scope}}
 		k.configs = append(k.configs, opa.NewVerificationConfig(all, keyID, scope, nil))
@@ -65,9 +65,9 @@ func newKey(raw []byte, algorithm, scope string) *Key {
 	return k
 }
 
-// splitPEM gives each key of a PEM file, or all of another file.
+// splitPEM returns each block of a PEM file. For any other file it returns the whole content.
 func splitPEM(raw []byte) (all [][]byte) {
-	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {
+	for block, remaining := pem.Decode(raw); block != nil; block, remaining = pem.Decode(remaining) {
 		all = append(all, pem.EncodeToMemory(block))
 	}
 	if len(all) == 0 {
@@ -76,8 +76,7 @@ func splitPEM(raw []byte) (all [][]byte) {
 	return all
 }
 
-// Verify tells whether every file of a bundle that matters is as it was signed, and none is missing. The error is a
-// Problems.
+// Verify returns a Problems unless the bundle's manifest, Rego and data are as they were signed, and no such file is missing.
 func (k *Key) Verify(c *Content) error {
 	if k == nil {
 		return nil
@@ -96,26 +95,26 @@ func (k *Key) Verify(c *Content) error {
 		listed, err = opa.VerifyBundleSignature(signatures, k.configs[i])
 	}
 	if err != nil && err.Error() == "scope mismatch" {
-		return problemsIn(file, "%s", k.otherScope(signatures.Signatures[0]))
+		return problemsIn(file, "%s", k.scopeMismatchText(signatures.Signatures[0]))
 	}
 	if err != nil {
 		return problemsIn(file, "%v; sign the bundle with the private key of the verification key and %s, or name the algorithm it was signed with in --verification-algorithm", err, k.algorithm)
 	}
-	signed, err := fromFolder(listed)
+	signed, err := relativeToBundle(listed)
 	if err != nil {
 		return problemsIn(file, "%v", err)
 	}
-	return compare(c, signed)
+	return compareWithSigned(c, signed)
 }
 
-// otherScope explains a valid signature with the wrong scope.
-func (k *Key) otherScope(token string) string {
-	var claims opa.DecodedSignature
-	_, rest, _ := strings.Cut(token, ".")
-	middle, _, _ := strings.Cut(rest, ".")
+// scopeMismatchText returns the message for a valid signature with the wrong scope.
+func (k *Key) scopeMismatchText(token string) string {
+	var signed opa.DecodedSignature
+	_, afterHeader, _ := strings.Cut(token, ".")
+	middle, _, _ := strings.Cut(afterHeader, ".")
 	payload, err := base64.RawURLEncoding.DecodeString(middle)
 	if err == nil {
-		err = json.Unmarshal(payload, &claims)
+		err = json.Unmarshal(payload, &signed)
 	}
 	if err != nil {
 		return fmt.Sprintf("reading its scope: %v; sign the bundle again", err)
@@ -123,16 +122,15 @@ func (k *Key) otherScope(token string) string {
 	want := k.configs[0].Scope
 	switch {
 	case want == "":
-		return fmt.Sprintf("signed for the scope %q; add --verification-scope %s if that is the one for here", claims.Scope, claims.Scope)
-	case claims.Scope == "":
+		return fmt.Sprintf("signed for the scope %q; add --verification-scope %s if that is the one for here", signed.Scope, signed.Scope)
+	case signed.Scope == "":
 		return fmt.Sprintf("signed without a scope, and --verification-scope wants %q; leave that out, or sign with opa sign --claims-file FILE, in which is {\"scope\": %q}", want, want)
 	}
-	return fmt.Sprintf("signed for the scope %q, and --verification-scope wants %q; take the bundle that was signed for here, or name the other scope", claims.Scope, want)
+	return fmt.Sprintf("signed for the scope %q, and --verification-scope wants %q; take the bundle that was signed for here, or name the other scope", signed.Scope, want)
 }
 
-// fromFolder makes signed file names relative to the bundle. `opa sign` writes them relative to its working
-// directory.
-func fromFolder(listed map[string]opa.FileInfo) (map[string]opa.FileInfo, error) {
+// relativeToBundle makes the signed file names relative to the bundle. `opa sign` writes them relative to its working directory.
+func relativeToBundle(listed map[string]opa.FileInfo) (map[string]opa.FileInfo, error) {
 	var manifests []string
 	for name := range listed {
 		if path.Base(name) == manifestName {
@@ -154,15 +152,17 @@ func fromFolder(listed map[string]opa.FileInfo) (map[string]opa.FileInfo, error)
 	return signed, nil
 }
 
-// digestOf covers all that the gate's answer depends on, with the signatures if they are required.
+// digestOf returns a digest of everything that the gate's result depends on: the content, and the signatures and the key if they are
+// required.
 func (k *Key) digestOf(c *Content) string {
 	if k == nil {
 		return c.Digest
 	}
-	return digest(map[string][]byte{"content": []byte(c.Digest), "signatures": c.Signatures, "key": []byte(k.digest)})
+	return digestOfFiles(map[string][]byte{"content": []byte(c.Digest), "signatures": c.Signatures, "key": []byte(k.digest)})
 }
 
-func compare(c *Content, signed map[string]opa.FileInfo) error {
+// compareWithSigned returns a Problems with each file that is unsigned, changed or missing. It removes entries from signed.
+func compareWithSigned(c *Content, signed map[string]opa.FileInfo) error {
 	var ps Problems
 	for _, rel := range sortedKeys(c.Files) {
 		file := path.Join(c.Name, rel)
@@ -177,12 +177,12 @@ func compare(c *Content, signed map[string]opa.FileInfo) error {
 	}
 	// The remaining files are signed and missing. That is harmless for files that are never read.
 	for _, rel := range sortedKeys(signed) {
-		if matters(rel) {
+		if isBundleFile(rel) {
 			ps = append(ps, Problem{File: path.Join(c.Name, rel), Message: "signed, and missing; put it back, or sign the bundle again"})
 		}
 	}
 	if len(ps) > 0 {
-		return ps.sorted()
+		return ps.sortByPlace()
 	}
 	return nil
 }

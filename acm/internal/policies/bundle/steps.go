@@ -12,30 +12,31 @@ import (
 // takes no more steps than an idle one.
 const MaxTestSteps = 20_000_000
 
-// meter is a tracer that ends evaluations after so many steps. OPA calls it from one goroutine at a time.
+// meter is a tracer that cancels evaluations after maxSteps steps. OPA calls it from one goroutine at a time.
 type meter struct {
-	taken, most int
-	stop        context.CancelCauseFunc
+	taken, maxSteps int
+	stop            context.CancelCauseFunc
 	// next also gets the events; it may be nil.
 	next topdown.QueryTracer
 }
 
-// metered gives a context that the meter ends, with the cause. The meter's stop must be called.
-func (g Gate) metered(ctx context.Context, next topdown.QueryTracer) (context.Context, *meter) {
+// withStepLimit returns a meter, and a context that the meter cancels with a cause. The caller must call the meter's stop.
+func (g Gate) withStepLimit(ctx context.Context, next topdown.QueryTracer) (context.Context, *meter) {
 	ctx, stop := context.WithCancelCause(ctx)
-	return ctx, &meter{most: cmp.Or(g.TestSteps, MaxTestSteps), stop: stop, next: next}
+	return ctx, &meter{maxSteps: cmp.Or(g.TestSteps, MaxTestSteps), stop: stop, next: next}
 }
 
-// Enabled is always true.
+// Enabled returns true.
 func (*meter) Enabled() bool { return true }
 
-// Config asks for no values of variables, which are costly.
+// Config requests no values of variables, which are costly.
 func (*meter) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
 
 // TraceEvent counts a step.
 func (m *meter) TraceEvent(e topdown.Event) {
-	if m.taken++; m.taken == m.most+1 {
-		m.stop(fmt.Errorf("more than %d steps of evaluation; does a rule not come to an end?", m.most))
+	m.taken++
+	if m.taken == m.maxSteps+1 {
+		m.stop(fmt.Errorf("more than %d steps of evaluation; does a rule not come to an end?", m.maxSteps))
 	}
 	if m.next != nil {
 		m.next.TraceEvent(e)

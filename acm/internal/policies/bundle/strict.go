@@ -10,8 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// readData reads a data file and refuses what is ambiguous. OPA reads broken JSON as YAML, and takes the last value of
-// a repeated key: a check would be off, and nobody would know. The error is a Problems.
+// readData reads a data file and refuses what is ambiguous. OPA reads broken JSON as YAML, and takes the last value of a repeated key, so
+// a check could be off unnoticed. The error is a Problems.
 func readData(file string, raw []byte) (any, error) {
 	raw = WithoutBOM(raw)
 	notJSON := json.Unmarshal(raw, new(any))
@@ -35,7 +35,7 @@ func readData(file string, raw []byte) (any, error) {
 	return doc, nil
 }
 
-// repeatedKeys finds keys that one object gives twice.
+// repeatedKeys returns a problem for each key that occurs twice in one object.
 func repeatedKeys(file string, raw []byte) (ps Problems) {
 	// open has the lines of the keys so far, for each object around the current key.
 	var open []map[string]int
@@ -44,7 +44,8 @@ func repeatedKeys(file string, raw []byte) (ps Problems) {
 			open = append(open, map[string]int{})
 		}
 		open = open[:len(at)]
-		siblings, key := open[len(at)-1], at[len(at)-1]
+		siblings := open[len(at)-1]
+		key := at[len(at)-1]
 		if first, twice := siblings[key]; twice {
 			ps = append(ps, Problem{File: file, Line: line, Message: fmt.Sprintf(
 				"%s: given twice, first in line %d, and only one of them would count; write one with all that both say", Dotted(at), first)})
@@ -54,11 +55,17 @@ func repeatedKeys(file string, raw []byte) (ps Problems) {
 	return ps
 }
 
-// SecondDocument gives the line where a second YAML document begins, or 0. Decoders silently stop before that line.
+// SecondDocument returns the line where a second YAML document begins, or 0. Decoders silently stop before that line.
 func SecondDocument(raw []byte) int {
+	if json.Valid(raw) {
+		return 0
+	}
 	var first, second yaml.Node
 	d := yaml.NewDecoder(bytes.NewReader(raw))
-	if json.Valid(raw) || d.Decode(&first) != nil || d.Decode(&second) != nil || len(second.Content) == 0 || second.Content[0].Tag == "!!null" {
+	if d.Decode(&first) != nil || d.Decode(&second) != nil {
+		return 0
+	}
+	if len(second.Content) == 0 || second.Content[0].Tag == "!!null" {
 		return 0
 	}
 	return second.Content[0].Line

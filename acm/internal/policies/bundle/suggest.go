@@ -11,20 +11,22 @@ import (
 // Suggest quotes a wrong name, and adds the nearest known name and all known names.
 func Suggest(have string, known []string) string {
 	all := cmp.Or(strings.Join(known, ", "), "none")
-	if near := nearest(have, known); near != "" {
+	if near := nearestName(have, known); near != "" {
 		return fmt.Sprintf("%q; did you mean %q? Known: %s", have, near, all)
 	}
 	return fmt.Sprintf("%q; known: %s", have, all)
 }
 
-// nearest is the known word closest to have, or "". A word is close if it differs by one letter, or by a few letters
-// after the same first letter.
-func nearest(have string, known []string) string {
-	best, least := "", 2+len(have)/4
+// nearestName returns the known name closest to have, or "". A name is close if it differs by one letter, or by a few letters after the
+// same first letter.
+func nearestName(have string, known []string) string {
+	best := ""
+	least := 2 + len(have)/4
 	for _, word := range known {
 		d := levenshtein.ComputeDistance(have, word)
 		if d < least && (d == 1 || strings.HasPrefix(word, have[:min(1, len(have))])) {
-			best, least = word, d
+			best = word
+			least = d
 		}
 	}
 	return best

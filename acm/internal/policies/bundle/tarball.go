@@ -19,14 +19,14 @@ func (c *Content) readTarball(file string) error {
 		return err
 	}
 	defer f.Close()
-	return c.unpack(f, "")
+	return c.unpackTarball(f, "")
 }
 
-// unpack takes the names of the files without the prefix folder.
-func (c *Content) unpack(tarball io.Reader, folder string) error {
+// unpackTarball adds the files of a gzipped tarball, and strips the prefix folder from their names.
+func (c *Content) unpackTarball(tarball io.Reader, folder string) error {
 	unzipped, err := gzip.NewReader(tarball)
 	if err != nil {
-		return c.corrupt(err)
+		return c.corruptTarball(err)
 	}
 	bounded := &io.LimitedReader{R: unzipped, N: maxBundleBytes + 1}
 	archive := tar.NewReader(bounded)
@@ -44,23 +44,24 @@ func (c *Content) unpack(tarball io.Reader, folder string) error {
 		case errors.As(err, &ps):
 			return ps
 		case err != nil:
-			return c.corrupt(err)
+			return c.corruptTarball(err)
 		}
 	}
 }
 
 // checkEnd reads what follows the last file, since the checksum of the whole comes at the very end.
-func (c *Content) checkEnd(rest *io.LimitedReader) error {
-	_, err := io.Copy(io.Discard, rest)
+func (c *Content) checkEnd(tail *io.LimitedReader) error {
+	_, err := io.Copy(io.Discard, tail)
 	switch {
-	case rest.N <= 0:
+	case tail.N <= 0:
 		return c.tooLarge()
 	case err != nil:
-		return c.corrupt(err)
+		return c.corruptTarball(err)
 	}
 	return nil
 }
 
+// addEntry adds one entry of a tarball. It rejects links, devices, and paths that lead outside.
 func (c *Content) addEntry(h *tar.Header, content io.Reader, folder string) error {
 	if slices.Contains(strings.Split(h.Name, "/"), "..") {
 		return problemsIn(c.Name, "%q leads out of the tarball; build it with: acm bundle build", h.Name)
@@ -80,13 +81,13 @@ func (c *Content) addEntry(h *tar.Header, content io.Reader, folder string) erro
 	if strings.HasPrefix(rel, ExportFolder+"/") {
 		return nil
 	}
-	return c.add(rel, func() ([]byte, error) { return io.ReadAll(content) })
+	return c.addFile(rel, func() ([]byte, error) { return io.ReadAll(content) })
 }
 
 func (c *Content) tooLarge() error {
 	return problemsIn(c.Name, "unpacks to more than %d MiB", maxBundleBytes>>20)
 }
 
-func (c *Content) corrupt(err error) error {
+func (c *Content) corruptTarball(err error) error {
 	return problemsIn(c.Name, "not a whole gzipped tarball (%v); build it with: acm bundle build, or opa build -b", err)
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/open-policy-agent/opa/v1/topdown"
 )
 
-// maxShown failing tests run a second time, for their values.
+// maxShown is how many failing tests run a second time, to show their values.
 const maxShown = 5
 
-// showValues gives a message to failing tests that have printed nothing.
+// showValues runs failing tests that printed nothing again, and sets their message to the expression that failed.
 func (g Gate) showValues(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, results []TestResult) {
 	shown := 0
 	for i := range results {
@@ -25,7 +25,7 @@ func (g Gate) showValues(ctx context.Context, b *Bundle, compiler *ast.Compiler,
 		}
 		shown++
 		last := &lastFailure{tests: b.tests}
-		ctx, steps := g.metered(ctx, last)
+		ctx, steps := g.withStepLimit(ctx, last)
 		store := inmem.NewFromObjectWithOpts(data, inmem.OptRoundTripOnWrite(false))
 		query, err := rego.New(rego.Query(t.Name), rego.Compiler(compiler), rego.Store(store)).PrepareForEval(ctx)
 		if err == nil { // the index would skip a test that compares a constant, without an event
@@ -44,20 +44,21 @@ type lastFailure struct {
 	expression, comparison string
 }
 
-// Enabled is always true.
+// Enabled returns true.
 func (*lastFailure) Enabled() bool { return true }
 
-// Config asks for nothing: only failures need values.
+// Config requests no values of variables: only failures need them.
 func (*lastFailure) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
 
-// TraceEvent reads the values while the variables have them.
+// TraceEvent records a failing expression, with its values while the variables are still bound.
 func (l *lastFailure) TraceEvent(e topdown.Event) {
 	expr, is := e.Node.(*ast.Expr)
 	if !is || expr.Location == nil || l.tests[expr.Location.File] == nil {
 		return
 	}
 	if e.Op == topdown.EvalOp { // an earlier failure was in a part that has held
-		l.expression, l.comparison = "", ""
+		l.expression = ""
+		l.comparison = ""
 	}
 	if e.Op != topdown.FailOp {
 		return
@@ -67,8 +68,11 @@ func (l *lastFailure) TraceEvent(e topdown.Event) {
 	if !expr.IsCall() || len(expr.Operands()) != 2 || expr.Negated {
 		return
 	}
-	left, right := e.Plug(expr.Operand(0)), e.Plug(expr.Operand(1))
-	if builtin := ast.BuiltinMap[expr.Operator().String()]; builtin != nil && builtin.Infix != "" && left.IsGround() && right.IsGround() {
+	left := e.Plug(expr.Operand(0))
+	right := e.Plug(expr.Operand(1))
+	builtin := ast.BuiltinMap[expr.Operator().String()]
+	isInfix := builtin != nil && builtin.Infix != ""
+	if isInfix && left.IsGround() && right.IsGround() {
 		l.comparison = fmt.Sprintf("%s does not hold: the left side is %.300s, and the right side is %.300s", place, left, right)
 	}
 }

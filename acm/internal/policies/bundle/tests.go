@@ -15,7 +15,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/tester"
 )
 
-// parallelTests is 1: the gate runs beside decisions and must leave them a processor.
+// parallelTests is 1: the gate runs beside decisions, and must leave them a CPU.
 const parallelTests = 1
 
 // TestResult is one test of a bundle.
@@ -31,7 +31,7 @@ type TestResult struct {
 	Duration time.Duration
 }
 
-// Report is what a bundle's own tests said.
+// Report is the result of a bundle's own tests.
 type Report struct {
 	Results []TestResult
 	Passed  int
@@ -39,14 +39,14 @@ type Report struct {
 	Skipped int
 	// Coverage is the percentage of the bundle's own lines, without tests, that its tests reached: 0 to 100.
 	Coverage float64
-	// Steps is how many the tests took, of MaxTestSteps.
+	// Steps is how many evaluation steps the tests took. The limit is MaxTestSteps.
 	Steps int
-	// Reached tells whether any test evaluated a rule of the policy.
+	// Reached is true if any test evaluated a rule of the policy.
 	Reached bool
 }
 
-// Results are those of the bundle's tests. Tests that did not run again, because Gate.Passed has the revision, are listed
-// as passed.
+// Results returns the results of the bundle's tests. Tests that did not run again, because Gate.Passed has the revision, are listed as
+// passed.
 func (l *Loaded) Results() []TestResult {
 	if len(l.Tests.Results) > 0 || l.Tests.Passed == 0 {
 		return l.Tests.Results
@@ -63,19 +63,20 @@ func (l *Loaded) Results() []TestResult {
 	return all
 }
 
-// test runs the bundle's tests in a compiler of their own with failing built-ins raised, which stock `opa test`
-// cannot do. The error is a Problems with every test that failed.
-func (g Gate) test(ctx context.Context, c *Content, b *Bundle) (Report, error) {
+// testBundle runs the bundle's tests with a compiler of their own. A failing built-in fails the test, which stock `opa test` cannot do.
+// The error is a Problems with every test that failed.
+func (g Gate) testBundle(ctx context.Context, c *Content, b *Bundle) (Report, error) {
 	compile := b.sharedTesting
 	if !c.OnlyThresholds() {
-		compile = func() (*ast.Compiler, error) { return g.Library.withTesting(b, b.tests) }
+		compile = func() (*ast.Compiler, error) { return g.Library.compileWithTests(b, b.tests) }
 	}
 	compiler, err := compile()
 	if err != nil {
 		return Report{}, err
 	}
 	approves, err := g.blindApprovals(ctx, b, compiler)
-	if b.Warnings = append(b.Warnings, approves...); err != nil || len(b.tests) == 0 {
+	b.Warnings = append(b.Warnings, approves...)
+	if err != nil || len(b.tests) == 0 {
 		return Report{}, err
 	}
 	data, err := b.dataOfTests(ctx)
@@ -83,27 +84,27 @@ func (g Gate) test(ctx context.Context, c *Content, b *Bundle) (Report, error) {
 		return Report{}, err
 	}
 	coverage := cover.New()
-	ctx, steps := g.metered(ctx, coverage)
+	ctx, steps := g.withStepLimit(ctx, coverage)
 	defer steps.stop(nil)
 	results, err := runTests(ctx, b, compiler, data, steps)
 	if err != nil {
 		return Report{}, Problems{{File: b.Folder, Message: "running the tests: " + err.Error()}}
 	}
-	report := summarize(results)
+	report := summarizeResults(results)
 	report.Steps = steps.taken
 	g.showValues(ctx, b, compiler, data, report.Results)
 	b.showUnknown(ctx, report.Results)
-	report.cover(coverage.Report(b.modules), b)
-	return report, report.problems()
+	report.setCoverage(coverage.Report(b.modules), b)
+	return report, report.failuresAsError()
 }
 
-// withTesting compiles a bundle with the library's test helpers, the module of askBlind, and the tests.
-func (l *Library) withTesting(b *Bundle, tests map[string]*ast.Module) (*ast.Compiler, error) {
-	asking, err := l.askBlind(b.Manifest.Policy)
+// compileWithTests compiles a bundle with the library's test helpers, the result of blindModule, and the given tests.
+func (l *Library) compileWithTests(b *Bundle, tests map[string]*ast.Module) (*ast.Compiler, error) {
+	asking, err := l.blindModule(b.Manifest.Policy)
 	if err != nil {
 		return nil, err
 	}
-	return l.compiled(b.allData, true, l.modules, l.testing, b.modules, tests, asking)
+	return l.compileModules(b.allData, true, l.modules, l.testing, b.modules, tests, asking)
 }
 
 func runTests(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, steps *meter) ([]*tester.Result, error) {
@@ -146,7 +147,7 @@ func rootRefs(roots [][]string) []ast.Ref {
 	return refs
 }
 
-// DataRef is data.<segments>.
+// DataRef returns the reference data.<segments>.
 func DataRef(segments ...string) ast.Ref {
 	ref := ast.Ref{ast.DefaultRootDocument}
 	for _, s := range segments {
@@ -155,12 +156,14 @@ func DataRef(segments ...string) ast.Ref {
 	return ref
 }
 
-func summarize(results []*tester.Result) Report {
+// summarizeResults converts OPA's results into a Report, sorted by name.
+func summarizeResults(results []*tester.Result) Report {
 	var report Report
 	for _, r := range results {
 		t := TestResult{Name: r.Package + "." + r.Name, Pass: r.Pass(), Skip: r.Skip, Duration: r.Duration, Message: strings.TrimSpace(string(r.Output))}
 		if r.Location != nil {
-			t.File, t.Line = r.Location.File, r.Location.Row
+			t.File = r.Location.File
+			t.Line = r.Location.Row
 		}
 		if r.Error != nil {
 			t.Message = strings.TrimSpace(r.Error.Error() + "\n" + t.Message)
@@ -179,12 +182,14 @@ func summarize(results []*tester.Result) Report {
 	return report
 }
 
-// cover counts the bundle's own files; the tracer has seen those of the library and of the tests too.
-func (r *Report) cover(seen cover.Report, b *Bundle) {
-	covered, missed := 0, 0
+// setCoverage computes the coverage of the bundle's own files. The tracer has also seen those of the library and of the tests.
+func (r *Report) setCoverage(seen cover.Report, b *Bundle) {
+	covered := 0
+	missed := 0
 	for file := range b.modules {
 		if f := seen.Files[file]; f != nil {
-			covered, missed = covered+f.CoveredLines, missed+f.NotCoveredLines
+			covered = covered + f.CoveredLines
+			missed = missed + f.NotCoveredLines
 		}
 	}
 	r.Reached = covered > 0
@@ -193,7 +198,8 @@ func (r *Report) cover(seen cover.Report, b *Bundle) {
 	}
 }
 
-func (r Report) problems() error {
+// failuresAsError returns a Problems with each failed test, or nil.
+func (r Report) failuresAsError() error {
 	var ps Problems
 	for _, t := range r.Results {
 		if t.Pass || t.Skip {
@@ -208,5 +214,5 @@ func (r Report) problems() error {
 	if len(ps) == 0 {
 		return nil
 	}
-	return ps.sorted()
+	return ps.sortByPlace()
 }

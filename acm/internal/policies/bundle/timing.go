@@ -39,7 +39,7 @@ func (c collectorFile) checkTiming(collector string) string {
 	return ""
 }
 
-// durationOf converts seconds; nil gives 0.
+// durationOf converts seconds to a duration. It returns 0 for nil.
 func durationOf(seconds *float64) time.Duration {
 	return time.Duration(ptr.Deref(seconds, 0) * float64(time.Second))
 }

@@ -15,21 +15,26 @@ const longestTurn = 5 * time.Second
 // system is the real clock. Loads take real time, even when the rest of the ACM has a fake clock.
 var system = clock.RealClock{}
 
-// turns run one new load and one slow load at a time. So an edit does not wait for tests that never end, however many bundles
+// turns let one new load and one slow load run at a time. So an edit does not wait for tests that never end, however many bundles
 // have such tests.
 type turns struct {
+	// fresh and slow each hold a token while a load of that kind runs.
 	fresh, slow chan struct{}
-	// expired fires when the load of a folder has had its turn.
+	// expired returns a channel that fires when the load of a folder has had its turn.
 	expired func(folder string) <-chan time.Time
 }
 
 func newTurns() turns {
-	return turns{make(chan struct{}, 1), make(chan struct{}, 1), func(string) <-chan time.Time { return system.After(longestTurn) }}
+	return turns{
+		fresh:   make(chan struct{}, 1),
+		slow:    make(chan struct{}, 1),
+		expired: func(string) <-chan time.Time { return system.After(longestTurn) },
+	}
 }
 
-// run calls load in its turn. If that takes too long it calls isSlow, and the load goes on as the slow one. While another load
-// is that, this one is stopped, and begins again later.
-func (t turns) run(ctx context.Context, folder string, isSlow func(), load func(context.Context) outcome) outcome {
+// runInTurn calls load once no other new load runs. If load exceeds its turn, runInTurn calls markSlow, and load goes on as the slow
+// load. If another slow load is running, load is canceled, and starts again after that one.
+func (t turns) runInTurn(ctx context.Context, folder string, markSlow func(), load func(context.Context) outcome) outcome {
 	if !await.Token(ctx, t.fresh) {
 		return outcome{}
 	}
@@ -43,7 +48,7 @@ func (t turns) run(ctx context.Context, folder string, isSlow func(), load func(
 		return o
 	case <-t.expired(folder):
 	}
-	isSlow()
+	markSlow()
 	<-t.fresh
 	select {
 	case t.slow <- struct{}{}:

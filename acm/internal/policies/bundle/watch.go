@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	// debounce lets the other files of one change arrive before the first look.
+	// debounce lets the other files of one change arrive before the scan.
 	debounce = 100 * time.Millisecond
-	// retryDelay is how soon a directory that could not be read is tried once more.
+	// retryDelay is the wait before a directory that could not be read is tried again.
 	retryDelay = time.Second
-	// rescan is the safety net for file systems that report no events.
+	// rescan is the interval of the scans for file systems that report no events.
 	rescan = 30 * time.Second
-	// poll is how often the directory is read while the system cannot tell of its changes.
+	// poll is the interval of the scans while the directory cannot be watched.
 	poll = 2 * time.Second
 )
 
@@ -42,7 +42,7 @@ func newWatcher() (*watcher, error) {
 	return &watcher{events: w.Events, errors: w.Errors, add: w.Add, close: w.Close}, nil
 }
 
-// unavailableWatcher reports no events, and fails every add with this reason.
+// unavailableWatcher returns a watcher that reports no events, and fails every add with this reason.
 func unavailableWatcher(reason error) *watcher {
 	return &watcher{add: func(string) error { return reason }, close: func() error { return nil }}
 }
@@ -51,7 +51,7 @@ func unavailableWatcher(reason error) *watcher {
 // scan, since systems report the swap of a mounted volume differently. All pods of a node share few inotify instances
 // (fs.inotify.max_user_instances). If none is left, Run polls.
 func (m *Manager) Run(ctx context.Context) error {
-	w, err := m.watch()
+	w, err := m.newWatch()
 	if err != nil {
 		w = unavailableWatcher(err)
 	}
@@ -59,7 +59,8 @@ func (m *Manager) Run(ctx context.Context) error {
 	defer ticker.Stop()
 	timer := m.clock.NewTimer(0)
 	defer timer.Stop()
-	armed, retry := true, false
+	armed := true
+	retry := false
 	arm := func(after time.Duration) {
 		if !armed {
 			timer.Reset(after)
@@ -82,11 +83,11 @@ func (m *Manager) Run(ctx context.Context) error {
 		case <-timer.C():
 			armed = false
 			// Watch first, so that a change during the scan causes an event. A new directory has no watch yet.
-			followed, mustPoll := m.follow(w)
-			err := m.begin(ctx, retry)
+			followed, mustPoll := m.watchDirectories(w)
+			err := m.startScan(ctx, retry)
 			switch {
 			case ctx.Err() != nil:
-			case err != nil, !slices.Equal(followed, m.directories()):
+			case err != nil, !slices.Equal(followed, m.directoriesToWatch()):
 				arm(retryDelay)
 			case mustPoll:
 				arm(poll)
@@ -96,18 +97,18 @@ func (m *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// follow watches and returns every directory in which a change can show. Adding a directory twice is harmless, and
-// the watcher drops deleted ones. mustPoll says that some directory cannot be watched.
-func (m *Manager) follow(w *watcher) (dirs []string, mustPoll bool) {
+// watchDirectories watches and returns every directory in which a change can show. Adding a directory twice is harmless, and the watcher
+// drops deleted ones. mustPoll is true if some directory cannot be watched.
+func (m *Manager) watchDirectories(w *watcher) (dirs []string, mustPoll bool) {
 	polled := ""
-	for _, dir := range m.directories() {
+	for _, dir := range m.directoriesToWatch() {
 		dirs = append(dirs, dir)
 		if err := w.add(dir); err != nil && !errors.Is(err, fs.ErrNotExist) && polled == "" {
 			polled = fmt.Sprintf("the directory is read every %s, since the system does not tell of its changes: %v", poll, err)
 		}
 	}
-	switch was := m.Polled(); {
-	case was == polled:
+	switch {
+	case m.Polled() == polled:
 	case polled == "":
 		m.log.Info("the system tells of changes again", "dir", m.dir)
 	default:
@@ -117,14 +118,15 @@ func (m *Manager) follow(w *watcher) (dirs []string, mustPoll bool) {
 	return dirs, polled != ""
 }
 
-// Polled says why the directory is polled. It is empty while watching works.
+// Polled returns why the directory is polled, or "" while watching works.
 func (m *Manager) Polled() string {
 	return ptr.Deref(m.polled.Load(), "")
 }
 
-func (m *Manager) directories() []string {
+// directoriesToWatch returns the bundle directory and all folders of its bundles, also behind the kubelet's links.
+func (m *Manager) directoriesToWatch() []string {
 	dirs := []string{m.dir}
-	base, err := resolve(m.dir)
+	base, err := resolveMount(m.dir)
 	if err != nil {
 		return dirs
 	}
@@ -140,15 +142,15 @@ func (m *Manager) directories() []string {
 			continue
 		}
 		dirs = append(dirs, full)
-		if inside, err := resolve(full); err == nil {
-			dirs = append(dirs, nested(inside)...)
+		if inside, err := resolveMount(full); err == nil {
+			dirs = append(dirs, dirAndSubdirs(inside)...)
 		}
 	}
 	return dirs
 }
 
-// nested is dir and all folders below it. What cannot be read is left out; the rescan finds it later.
-func nested(dir string) []string {
+// dirAndSubdirs returns dir and all folders below it. It leaves out what cannot be read; the rescan finds that later.
+func dirAndSubdirs(dir string) []string {
 	dirs := []string{dir}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -156,7 +158,7 @@ func nested(dir string) []string {
 	}
 	for _, e := range entries {
 		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
-			dirs = append(dirs, nested(filepath.Join(dir, e.Name()))...)
+			dirs = append(dirs, dirAndSubdirs(filepath.Join(dir, e.Name()))...)
 		}
 	}
 	return dirs

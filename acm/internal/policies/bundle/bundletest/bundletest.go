@@ -18,12 +18,13 @@ import (
 // Files is a bundle by path relative to its folder.
 type Files map[string]string
 
-// With is a copy with some files replaced; an empty text removes a file.
+// With returns a copy with some files replaced. An empty text removes a file.
 func (f Files) With(more Files) Files {
 	all := Files{}
 	for _, part := range []Files{f, more} {
 		for name, text := range part {
-			if all[name] = text; text == "" {
+			all[name] = text
+			if text == "" {
 				delete(all, name)
 			}
 		}
@@ -31,13 +32,13 @@ func (f Files) With(more Files) Files {
 	return all
 }
 
-// Manifest is a valid .manifest of a policy.
+// Manifest returns a valid .manifest for a policy.
 func Manifest(policy string) string {
 	return `{"roots": ["apps/` + policy + `", "apps/` + policy + `_test"], "rego_version": 1,
  "metadata": {"assent": {"contract": "v1", "collectors": {"kubernetes": {"max_age_seconds": 10}}}}}`
 }
 
-// Bundle is a valid bundle: it approves deployments, denies pods called forbidden, and has two tests.
+// Bundle returns a valid bundle: it approves deployments, denies pods called forbidden, and has two tests.
 func Bundle(policy string) Files {
 	return Files{
 		".manifest": Manifest(policy),
@@ -60,7 +61,7 @@ test_denies if count(policy.deny) == 1 with input.operation.pod as "forbidden"
 	}
 }
 
-// Write puts the files into a folder of their own below dir and gives its path.
+// Write puts the files into a folder of their own below dir, and returns its path.
 func Write(t testing.TB, dir, folder string, files Files) string {
 	t.Helper()
 	at := filepath.Join(dir, folder)
@@ -95,7 +96,7 @@ func Mount(t testing.TB, at, version string, files Files) {
 	}
 }
 
-// Library is a library with one check, "limit", whose only option is max.
+// Library returns a library with one check, "limit", whose only option is max.
 func Library(t testing.TB) *bundle.Library {
 	t.Helper()
 	l, err := bundle.LoadLibrary(fstest.MapFS{
@@ -139,7 +140,7 @@ deny := set()
 defer contains {"code": "limit.full", "message": "full"} if input.totals.down.count >= input.options.limit.max
 `)},
 		"testing/testing_test.rego": {Data: []byte("package acm.testing\n\nanswer := 42\n")},
-		"capabilities/v1.json":      {Data: capabilities(t)},
+		"capabilities/v1.json":      {Data: deterministicCapabilities(t)},
 		"schema/input/v1.json":      {Data: []byte(`{"type": "object"}`)},
 		"schema/facts/v1.json":      {Data: []byte(`{"type": "object"}`)},
 	})
@@ -147,7 +148,8 @@ defer contains {"code": "limit.full", "message": "full"} if input.totals.down.co
 	return l
 }
 
-func capabilities(t testing.TB) []byte {
+// deterministicCapabilities returns OPA's capabilities as JSON, without the network and without nondeterministic built-ins.
+func deterministicCapabilities(t testing.TB) []byte {
 	t.Helper()
 	c := ast.CapabilitiesForThisVersion()
 	var deterministic []*ast.Builtin
@@ -156,13 +158,14 @@ func capabilities(t testing.TB) []byte {
 			deterministic = append(deterministic, b)
 		}
 	}
-	c.Builtins, c.AllowNet = deterministic, []string{}
+	c.Builtins = deterministic
+	c.AllowNet = []string{}
 	raw, err := json.Marshal(c)
 	require.NoError(t, err)
 	return raw
 }
 
-// Tarball writes the files as a tarball at dir/name in one step, signed if a key is given, and gives its path.
+// Tarball writes the files as a tarball at dir/name in one step, signed if a key is given, and returns its path.
 func Tarball(t testing.TB, dir, name string, files Files, key bundle.SigningKey) string {
 	t.Helper()
 	var out bytes.Buffer

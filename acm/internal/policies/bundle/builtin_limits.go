@@ -9,18 +9,18 @@ import (
 	"github.com/open-policy-agent/opa/v1/topdown"
 )
 
-// maxResultBytes is how many bytes one call of a built-in may make.
+// maxResultBytes bounds the result of one call of a built-in.
 const maxResultBytes = 16 << 20
 
 // With these two built-ins a small mistake allocates any amount in one step that cannot be canceled. A very wide shift even
-// panics. Whoever means harm has other ways, so the rules of teams run in a sandbox.
+// panics. A malicious rule has other ways, so the rules of teams run in a sandbox.
 func init() {
-	bound(ast.BitsShiftLeft.Name, shifted)
-	bound(ast.Sprintf.Name, formatted)
+	limitResultSize(ast.BitsShiftLeft.Name, shiftResultSize)
+	limitResultSize(ast.Sprintf.Name, sprintfResultSize)
 }
 
-// bound has a built-in fail when its result would be larger than maxResultBytes.
-func bound(name string, size func(operands []*ast.Term) int) {
+// limitResultSize replaces a built-in by one that fails if its result would be larger than maxResultBytes.
+func limitResultSize(name string, size func(operands []*ast.Term) int) {
 	original := topdown.GetBuiltin(name)
 	topdown.RegisterBuiltinFunc(name, func(b topdown.BuiltinContext, operands []*ast.Term, iter func(*ast.Term) error) error {
 		if size(operands) > maxResultBytes {
@@ -30,8 +30,8 @@ func bound(name string, size func(operands []*ast.Term) int) {
 	})
 }
 
-// shifted is the size of operand 0 shifted by operand 1 bits.
-func shifted(operands []*ast.Term) int {
+// shiftResultSize returns how many bytes bits.lsh adds by shifting operand 0 by operand 1 bits.
+func shiftResultSize(operands []*ast.Term) int {
 	by, ok := operands[1].Value.(ast.Number)
 	if !ok {
 		return 0
@@ -43,8 +43,9 @@ func shifted(operands []*ast.Term) int {
 	return int(bits) / 8
 }
 
-// formatted is the most that a format, operand 0, can make of its arguments, operand 1: each verb may print the longest.
-func formatted(operands []*ast.Term) int {
+// sprintfResultSize returns an upper bound for the result of sprintf. Operand 0 is the format, and operand 1 the arguments. It assumes
+// that each verb prints the longest argument or width.
+func sprintfResultSize(operands []*ast.Term) int {
 	format, ok := operands[0].Value.(ast.String)
 	arguments, isList := operands[1].Value.(*ast.Array)
 	if !ok || !isList {
@@ -75,8 +76,8 @@ func formatted(operands []*ast.Term) int {
 	return len(format) + strings.Count(string(format), "%")*longest
 }
 
-// Fits subtracts a value's size as text from left, and stops once left is negative. A value with shared parts may be
-// small in memory and huge as text.
+// Fits subtracts a value's size as text from left, and reports whether left is still not negative. It stops early once left is negative.
+// A value with shared parts may be small in memory and huge as text.
 func Fits(v ast.Value, left *int) bool {
 	const punctuation = 4
 	*left -= punctuation

@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// MaxTeamBytes bounds the files of a bundle that a team gives.
+// MaxTeamBytes bounds the total size of the files of a team's bundle.
 const MaxTeamBytes = 512 << 10
 
 // ContentOf reads the files of a team's bundle, by path. The error is a Problems.
@@ -21,35 +21,42 @@ func ContentOf(name string, files map[string][]byte) (*Content, error) {
 		if !fs.ValidPath(rel) {
 			return nil, problemsIn(name, "%.80q is no path within a folder; write it as policy.rego or apps/orders/data.json", rel)
 		}
-		if err := c.add(rel, func() ([]byte, error) { return files[rel], nil }); err != nil {
+		if err := c.addFile(rel, func() ([]byte, error) { return files[rel], nil }); err != nil {
 			return nil, err
 		}
 	}
-	return c.ofTeam()
+	return c.finishTeamBundle()
 }
 
 // Unpack reads a team's bundle from a .tar.gz. The error is a Problems.
 func Unpack(name string, tarball []byte) (*Content, error) { return unpackFolder(name, tarball, "") }
 
+// unpackFolder is Unpack, and strips the prefix folder from the names of the files.
 func unpackFolder(name string, tarball []byte, folder string) (*Content, error) {
 	c := &Content{Name: name, Files: map[string][]byte{}}
-	if err := c.unpack(bytes.NewReader(tarball), folder); err != nil {
+	if err := c.unpackTarball(bytes.NewReader(tarball), folder); err != nil {
 		return nil, err
 	}
-	return c.ofTeam()
+	return c.finishTeamBundle()
 }
 
-func (c *Content) ofTeam() (*Content, error) {
+// finishTeamBundle applies the limits for a team's bundle, sets the digest, and returns c.
+func (c *Content) finishTeamBundle() (*Content, error) {
 	if c.size > MaxTeamBytes {
 		return nil, problemsIn(c.Name, "larger than %d KiB; leave the tests out, as acm bundle build does", MaxTeamBytes>>10)
 	}
 	for _, rel := range sortedKeys(c.Files) {
+		isYAML := isData(rel) && path.Ext(rel) != ".json"
+		if !isYAML {
+			continue
+		}
 		// An alias repeats a text of any length in two bytes, and nothing can stop the decoder.
-		if doc := (yaml.Node{}); isData(rel) && path.Ext(rel) != ".json" && (yaml.Unmarshal(c.Files[rel], &doc) != nil || hasAlias(&doc)) {
+		var doc yaml.Node
+		if yaml.Unmarshal(c.Files[rel], &doc) != nil || hasAlias(&doc) {
 			return nil, problemsIn(path.Join(c.Name, rel), "want valid YAML without aliases (*name); write the values out")
 		}
 	}
-	c.Digest = digest(c.Files)
+	c.Digest = digestOfFiles(c.Files)
 	return c, nil
 }
 
@@ -57,7 +64,7 @@ func hasAlias(n *yaml.Node) bool {
 	return n.Kind == yaml.AliasNode || slices.ContainsFunc(n.Content, hasAlias)
 }
 
-// All are the files as ContentOf takes them, with the signatures.
+// All returns the files with the signatures, in the form that ContentOf takes.
 func (c *Content) All() map[string][]byte {
 	all := maps.Clone(c.Files)
 	if c.Signatures != nil {
@@ -66,10 +73,11 @@ func (c *Content) All() map[string][]byte {
 	return all
 }
 
-// PublicKey makes the key of a Policy from PEM.
+// PublicKey parses the PEM of a Policy's verification key.
 func PublicKey(raw []byte, algorithm, scope string) (*Key, error) {
 	const maxKeys = 4
-	algorithm, all := cmp.Or(algorithm, DefaultAlgorithm), splitPEM(raw)
+	algorithm = cmp.Or(algorithm, DefaultAlgorithm)
+	all := splitPEM(raw)
 	if len(all) > maxKeys {
 		return nil, problemsIn("", "%d keys, want at most %d", len(all), maxKeys)
 	}
@@ -81,5 +89,5 @@ func PublicKey(raw []byte, algorithm, scope string) (*Key, error) {
 	return newKey(raw, algorithm, scope), nil
 }
 
-// Key is the one that the platform signs all rules with; nil if it signs none.
+// Key returns the key that the platform signs all rules with, or nil if it requires no signatures.
 func (m *Manager) Key() (*Key, error) { return m.key.Read() }

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// factsByCheck are what the library's checks cannot do without: a table of facts, or a field of the members.
+// factsByCheck has the fact that each of the library's checks requires: a table of facts, or a field of the members.
 var factsByCheck = map[string]string{
 	"caught_up": "caught_up", "drained": "shards", "leader": "election", "leaders": "shards", "placement": "shards", "quorum": "voter",
 	"shards": "shards", "traffic": "requests_per_second",
 }
 
-// readersByTable are the places at which a rule reads a table of facts.
+// readersByTable has the paths through which a rule can read each table of facts.
 var readersByTable = map[string][]string{
 	"shards":   {"data.facts.shards", "input.target.shards", "input.target.groups.shard"},
 	"election": {"data.facts.election", "input.election"},
@@ -19,22 +19,22 @@ var readersByTable = map[string][]string{
 
 const seeCollectors = "docs/collectors.md says which setting does"
 
-// factsOfChecks finds checks and rules that wait for facts which no collector gives, and limits for groups that do not exist.
-func (l *linter) factsOfChecks() {
+// checkFactsOfChecks reports checks and rules that wait for facts which no collector delivers, and limits for groups that do not exist.
+func (l *linter) checkFactsOfChecks() {
 	groups := slices.Concat(sortedKeys(reservedName), sortedKeys(l.Manifest.Groups))
 	l.eachChecks(func(at string, checks map[string]any) {
 		for _, name := range sortedKeys(checks) {
 			if fact := factsByCheck[name]; fact != "" && checks[name] != false && !l.Manifest.Gives(fact) {
-				l.silent.add(l.dataFile(), "%s.%s: it needs the fact %s, which no collector gives, so every step would wait; %s", at, name, fact, seeCollectors)
+				l.missingFacts.addOnce(l.dataFile(), "%s.%s: it needs the fact %s, which no collector gives, so every step would wait; %s", at, name, fact, seeCollectors)
 			}
 		}
 		for group, limits := range objectIn(checks, "budget") {
 			switch {
 			case limits == false:
 			case !slices.Contains(groups, group):
-				l.silent.add(l.dataFile(), "%s.budget.%s: no group is called %s", at, group, Suggest(group, groups))
+				l.missingFacts.addOnce(l.dataFile(), "%s.budget.%s: no group is called %s", at, group, Suggest(group, groups))
 			case group == "shard" && !l.Manifest.Gives("shards"):
-				l.silent.add(l.dataFile(), "%s.budget.shard: no collector gives shards; to group pods by a label, declare a group of another name", at)
+				l.missingFacts.addOnce(l.dataFile(), "%s.budget.shard: no collector gives shards; to group pods by a label, declare a group of another name", at)
 			}
 		}
 	})
@@ -43,9 +43,9 @@ func (l *linter) factsOfChecks() {
 			continue
 		}
 		for _, r := range l.rules {
-			for _, ref := range r.refs(r.Rule) {
-				if slices.ContainsFunc(readersByTable[table], func(at string) bool { return within(pathOf(ref), strings.Split(at, ".")) }) {
-					l.silent.add(placeOf(ref), "no collector gives the fact %s, and a rule over it is silent; %s", table, seeCollectors)
+			for _, ref := range r.refsIn(r.Rule) {
+				if slices.ContainsFunc(readersByTable[table], func(at string) bool { return isAtOrUnder(pathOf(ref), strings.Split(at, ".")) }) {
+					l.missingFacts.addOnce(placeOf(ref), "no collector gives the fact %s, and a rule over it is silent; %s", table, seeCollectors)
 				}
 			}
 		}
