@@ -1,5 +1,5 @@
-// Package action makes the calls that a Policy declares for the needs of its rules. It remembers nothing: the operator says which
-// call is due, and brings the undo that it has recorded.
+// Package action makes the calls that a Policy declares for the needs of its rules. It keeps no state: the operator says which
+// call is due, and sends the undo that it has recorded.
 package action
 
 import (
@@ -30,49 +30,50 @@ type Target struct {
 	Pods        map[string]*facts.Pod
 }
 
-// Run makes the record's call, or its undo. An undo is owed whatever the Policy says by now.
-// It returns the request and the beginning of its answer, for people.
+// Run makes the record's call, or its undo. An undo runs even if the Policy has changed since. It returns the request and the beginning
+// of the response, for display.
 func Run(ctx context.Context, spec *v1alpha1.PolicySpec, t Target, r *v1alpha1.ActionRecord) (answer string, _ error) {
 	declared := spec.ActionFor(r.Need.Action)
 	switch {
 	case r.UndoingSince != nil:
-		return t.undo(ctx, r, declared)
+		return t.runUndo(ctx, r, declared)
 	case spec.Mode == v1alpha1.PolicyObserve:
 		return "", errors.New("the Policy's mode is Observe")
 	case declared == nil || declared.Digest() != r.Digest:
 		return "", errors.New("the ACM has another version of the Policy's actions")
 	}
-	// What could not be undone is not done.
+	// A call is only made if its undo can be built.
 	if declared.Undo != nil {
-		if err := t.fillable(ctx, declared.Undo, r.Need); err != nil {
+		if err := t.checkPlaceholders(ctx, declared.Undo, r.Need); err != nil {
 			return "", fmt.Errorf("its undo: %w", err)
 		}
 	}
-	return t.call(ctx, &declared.Call, r.Need)
+	return t.sendCall(ctx, &declared.Call, r.Need)
 }
 
-// undo falls back on the Policy's present undo, so that a team can correct a wrong one.
-func (t Target) undo(ctx context.Context, r *v1alpha1.ActionRecord, declared *v1alpha1.Action) (string, error) {
-	if r.Undo == nil || t.fillable(ctx, r.Undo, r.Need) != nil {
+// runUndo makes the recorded undo. If that fails, it tries the Policy's current undo, so that a team can correct a wrong one.
+func (t Target) runUndo(ctx context.Context, r *v1alpha1.ActionRecord, declared *v1alpha1.Action) (string, error) {
+	if r.Undo == nil || t.checkPlaceholders(ctx, r.Undo, r.Need) != nil {
 		return "", nil // Run has made no call with such an undo
 	}
-	answer, err := t.call(ctx, r.Undo, r.Need)
+	answer, err := t.sendCall(ctx, r.Undo, r.Need)
 	if err == nil || declared == nil || declared.Undo == nil || reflect.DeepEqual(declared.Undo, r.Undo) {
 		return answer, err
 	}
-	return t.call(ctx, declared.Undo, r.Need)
+	return t.sendCall(ctx, declared.Undo, r.Need)
 }
 
-// fillable depends on nothing but the call and the need.
-func (t Target) fillable(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) error {
+// checkPlaceholders returns an error if no request can be built from the call and the need. The result does not depend on the pods.
+func (t Target) checkPlaceholders(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) error {
 	v, err := valuesOf(t.Application, need)
 	if err == nil {
-		_, err = newRequest(ctx, c, v, anyPod)
+		_, err = newRequest(ctx, c, v, dummyOrigin)
 	}
 	return err
 }
 
-func (t Target) call(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) (string, error) {
+// sendCall builds the request, sends it, and checks the response.
+func (t Target) sendCall(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) (string, error) {
 	v, err := valuesOf(t.Application, need)
 	if err != nil {
 		return "", err
@@ -89,9 +90,9 @@ func (t Target) call(ctx context.Context, c *v1alpha1.Call, need v1alpha1.Need) 
 	if err != nil {
 		return "", err
 	}
-	secret := maps.Clone(c.Headers)
-	maps.DeleteFunc(secret, func(_, value string) bool { return !web.HasSecret(value) })
-	answer, err := client.With(secret).Call(request, c.Accept)
+	secretHeaders := maps.Clone(c.Headers)
+	maps.DeleteFunc(secretHeaders, func(_, value string) bool { return !web.HasSecret(value) })
+	answer, err := client.With(secretHeaders).Call(request, c.Accept)
 	if err == nil {
 		err = t.checkBody(ctx, c, answer)
 	}
@@ -119,6 +120,7 @@ func (t Target) checkBody(ctx context.Context, c *v1alpha1.Call, answer *web.Sta
 	return nil
 }
 
+// addressOf returns the IP:PORT of the call's port on one of the application's pods.
 func (t Target) addressOf(pod string, c *v1alpha1.Call) (string, error) {
 	p := t.Pods[pod]
 	switch {

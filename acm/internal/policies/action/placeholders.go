@@ -19,33 +19,35 @@ const parameterPrefix = "parameters."
 
 var placeholder = regexp.MustCompile(`\{[A-Za-z][A-Za-z0-9_.-]*\}`)
 
-// values fill the placeholders of one call.
-type values struct {
+// placeholderValues are the values for the placeholders of one call.
+type placeholderValues struct {
 	application decision.ApplicationRef
 	subject     string
 	parameters  map[string]any
-	// sample stands for every parameter while a Policy is checked.
+	// sample replaces every parameter while a Policy is validated.
 	sample any
 }
 
-func valuesOf(a decision.ApplicationRef, need v1alpha1.Need) (values, error) {
-	v := values{application: a, subject: need.Subject}
+func valuesOf(a decision.ApplicationRef, need v1alpha1.Need) (placeholderValues, error) {
+	v := placeholderValues{application: a, subject: need.Subject}
 	if need.Parameters == nil {
 		return v, nil
 	}
-	err := decode(need.Parameters.Raw, &v.parameters)
+	err := decodeJSON(need.Parameters.Raw, &v.parameters)
 	return v, err
 }
 
-// decode keeps numbers as they are written.
-func decode(raw []byte, into any) error {
+// decodeJSON decodes a document, and keeps its numbers as they are written.
+func decodeJSON(raw []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.UseNumber()
 	return d.Decode(into)
 }
 
-func (v values) lookUp(found string) (any, error) {
-	switch name := strings.Trim(found, "{}"); {
+// valueOf returns the value of one placeholder, which is given with its braces.
+func (v placeholderValues) valueOf(found string) (any, error) {
+	name := strings.Trim(found, "{}")
+	switch {
 	case name == "subject":
 		return v.subject, nil
 	case name == "application":
@@ -63,10 +65,10 @@ func (v values) lookUp(found string) (any, error) {
 	}
 }
 
-// fill replaces each placeholder once, so a value that looks like one stays text.
-func (v values) fill(text string, escape func(string) (string, error)) (filled string, err error) {
+// fillText replaces each placeholder with its escaped value. It makes one pass, so a value that looks like a placeholder stays text.
+func (v placeholderValues) fillText(text string, escape func(string) (string, error)) (filled string, err error) {
 	filled = placeholder.ReplaceAllStringFunc(text, func(found string) string {
-		value, missing := v.lookUp(found)
+		value, missing := v.valueOf(found)
 		switch value.(type) {
 		case map[string]any, []any:
 			missing = fmt.Errorf("%.80s is a list or an object; want a text, a number or a boolean", found)
@@ -78,41 +80,45 @@ func (v values) fill(text string, escape func(string) (string, error)) (filled s
 	return filled, err
 }
 
-func asItIs(value string) (string, error) { return value, nil }
+func noEscape(value string) (string, error) { return value, nil }
 
-func inHost(value string) (string, error) {
+// checkHostLabel returns the value unchanged if it is a DNS label.
+func checkHostLabel(value string) (string, error) {
 	if len(content.IsDNS1123Label(value)) > 0 {
 		return "", fmt.Errorf("%.80q cannot be part of a host; want lower-case letters, digits and '-'", value)
 	}
 	return value, nil
 }
 
-// inPath escapes for a path and a query alike. Servers resolve dot segments even when they are escaped (RFC 3986, 6.2.2), and an
-// empty segment would name the whole collection.
-func inPath(value string) (string, error) {
+// escapeForPath escapes a value for a path or a query. It rejects a value of only dots, since servers resolve dot segments even when they
+// are escaped (RFC 3986, 6.2.2). It rejects an empty value, since an empty segment would name the whole collection.
+func escapeForPath(value string) (string, error) {
 	if strings.Trim(value, ".") == "" {
 		return "", fmt.Errorf("%.80q cannot be part of a URL", value)
 	}
 	return strings.ReplaceAll(url.QueryEscape(value), "+", "%20"), nil
 }
 
-// fillJSON fills the texts of a decoded document in place. Keys stay as they are.
-func (v values) fillJSON(doc any) (_ any, err error) {
+// fillJSON replaces the placeholders in the strings of a decoded document, in place. A string that is one placeholder takes the value's
+// type. Keys stay as they are.
+func (v placeholderValues) fillJSON(doc any) (_ any, err error) {
 	switch doc := doc.(type) {
 	case string:
 		if doc != "" && placeholder.FindString(doc) == doc {
-			return v.lookUp(doc)
+			return v.valueOf(doc)
 		}
-		return v.fill(doc, asItIs)
+		return v.fillText(doc, noEscape)
 	case []any:
 		for i := range doc {
-			if doc[i], err = v.fillJSON(doc[i]); err != nil {
+			doc[i], err = v.fillJSON(doc[i])
+			if err != nil {
 				return nil, err
 			}
 		}
 	case map[string]any:
 		for key := range doc {
-			if doc[key], err = v.fillJSON(doc[key]); err != nil {
+			doc[key], err = v.fillJSON(doc[key])
+			if err != nil {
 				return nil, err
 			}
 		}

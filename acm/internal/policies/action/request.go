@@ -26,34 +26,43 @@ import (
 // maxCallBytes bounds a call as JSON. The Policy's status has a copy of the undo for each pod that prepares.
 const maxCallBytes = 4 << 10
 
-// urlParts are the origin, which has no login, and the rest.
+// urlParts splits a URL into its origin, which may have no login, and its path with the query.
 var urlParts = regexp.MustCompile(`^(https?://[^/?#@]+)([/?].*)?$`)
 
-// unescaped finds what a path or a query may not have (RFC 3986, 3.3).
+// unescaped matches a character that a path or a query may not have (RFC 3986, 3.3).
 var unescaped = regexp.MustCompile(`[^A-Za-z0-9._~!$&'()*+,;=:@/?%\[\]-]`)
 
-// Check finds a mistake in a call of a namespace's Policy. It gives the HOST:PORT of a url, unless that depends on a parameter.
+// Check validates a call of a namespace's Policy. It returns the HOST:PORT of the call's url, unless the call has none or the host
+// depends on a parameter.
 func Check(c *v1alpha1.Call, namespace string) (address string, err error) {
 	if c.SuccessWhen != "" {
 		if err := httpjson.CheckCondition(c.SuccessWhen); err != nil {
 			return "", fmt.Errorf("successWhen: %w", err)
 		}
 	}
-	v := values{application: decision.ApplicationRef{Namespace: namespace, Name: "application"}, subject: "pod", sample: "1"}
-	request, err := newRequest(context.Background(), c, v, anyPod)
-	if err != nil || c.URL == "" || strings.Contains(urlParts.FindStringSubmatch(c.URL)[1], "{"+parameterPrefix) {
+	v := placeholderValues{application: decision.ApplicationRef{Namespace: namespace, Name: "application"}, subject: "pod", sample: "1"}
+	request, err := newRequest(context.Background(), c, v, dummyOrigin)
+	if err != nil || c.URL == "" {
 		return "", err
+	}
+	origin := urlParts.FindStringSubmatch(c.URL)[1]
+	if strings.Contains(origin, "{"+parameterPrefix) {
+		return "", nil
 	}
 	return web.Address(request.URL), nil
 }
 
-// anyPod is the origin of a request that is not sent.
-func anyPod() (string, error) { return "http://pod", nil }
+// dummyOrigin returns the origin for a request that is built but never sent.
+func dummyOrigin() (string, error) { return "http://pod", nil }
 
-// newRequest fills in a call. podOrigin gives scheme, address and port for a call without a url.
-func newRequest(ctx context.Context, c *v1alpha1.Call, v values, podOrigin func() (string, error)) (*http.Request, error) {
-	if raw, err := json.Marshal(c); err != nil || len(raw) > maxCallBytes {
-		return nil, cmp.Or(err, fmt.Errorf("has %d bytes as JSON, want at most %d", len(raw), maxCallBytes))
+// newRequest builds the HTTP request of a call. podOrigin returns scheme, address and port for a call without a url.
+func newRequest(ctx context.Context, c *v1alpha1.Call, v placeholderValues, podOrigin func() (string, error)) (*http.Request, error) {
+	raw, err := json.Marshal(c)
+	if err != nil {
+		return nil, err
+	}
+	if len(raw) > maxCallBytes {
+		return nil, fmt.Errorf("has %d bytes as JSON, want at most %d", len(raw), maxCallBytes)
 	}
 	target, err := urlOf(c, v, podOrigin)
 	if err != nil {
@@ -71,9 +80,11 @@ func newRequest(ctx context.Context, c *v1alpha1.Call, v values, podOrigin func(
 		request.Header.Set("Content-Type", "application/json")
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Headers)) {
-		value, err := v.fill(c.Headers[name], asItIs)
-		if web.HasSecret(c.Headers[name]) { // the client fills those in. No parameter stands beside them, since it could name one too
-			value, err = c.Headers[name], nil
+		value, err := v.fillText(c.Headers[name], noEscape)
+		// The client fills in secrets. Parameters are not replaced in such a header, since a parameter's value could name a secret too.
+		if web.HasSecret(c.Headers[name]) {
+			value = c.Headers[name]
+			err = nil
 		}
 		switch {
 		case err != nil:
@@ -90,16 +101,19 @@ func newRequest(ctx context.Context, c *v1alpha1.Call, v values, podOrigin func(
 	return request, nil
 }
 
-func urlOf(c *v1alpha1.Call, v values, podOrigin func() (string, error)) (_ string, err error) {
-	origin, path := "", c.Path
-	switch parts := urlParts.FindStringSubmatch(c.URL); {
+// urlOf validates the call's url, or its port and path, and returns the URL with its placeholders replaced.
+func urlOf(c *v1alpha1.Call, v placeholderValues, podOrigin func() (string, error)) (_ string, err error) {
+	origin := ""
+	path := c.Path
+	parts := urlParts.FindStringSubmatch(c.URL)
+	switch {
 	case (c.URL == "") == (c.Port == nil), c.URL != "" && path != "":
 		return "", errors.New("write either url, or port and path")
 	case c.URL != "" && parts == nil:
 		return "", errors.New("url: want http:// or https://, a host without a login, and a path")
 	case c.URL != "":
 		path = parts[2]
-		origin, err = v.fill(parts[1], inHost)
+		origin, err = v.fillText(parts[1], checkHostLabel)
 	case !strings.HasPrefix(path, "/"):
 		return "", fmt.Errorf("path: %.80q, want one that begins with /", path)
 	case validation.IsValidPortNum(c.Port.IntValue()) != nil && validation.IsValidPortName(c.Port.StrVal) != nil:
@@ -107,7 +121,7 @@ func urlOf(c *v1alpha1.Call, v values, podOrigin func() (string, error)) (_ stri
 	default:
 		origin, err = podOrigin()
 	}
-	path, unfit := v.fill(path, inPath)
+	path, unfit := v.fillText(path, escapeForPath)
 	if err := cmp.Or(err, unfit); err != nil {
 		return "", err
 	}
@@ -118,12 +132,12 @@ func urlOf(c *v1alpha1.Call, v values, podOrigin func() (string, error)) (_ stri
 	return origin + path, nil
 }
 
-func bodyOf(c *v1alpha1.Call, v values) ([]byte, error) {
+func bodyOf(c *v1alpha1.Call, v placeholderValues) ([]byte, error) {
 	if c.Body == nil {
 		return nil, nil
 	}
 	var doc any
-	if err := decode(c.Body.Raw, &doc); err != nil {
+	if err := decodeJSON(c.Body.Raw, &doc); err != nil {
 		return nil, err
 	}
 	doc, err := v.fillJSON(doc)

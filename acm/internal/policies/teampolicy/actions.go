@@ -1,7 +1,6 @@
 package teampolicy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +17,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// RunAction makes a call or an undo: one of the application's Policy, with its credentials and within its reach, or the ACM's own.
-// For the Policy's it returns the request and the beginning of its answer.
+// RunAction makes a call or an undo. It is either declared by the application's Policy, and uses that Policy's credentials and reach, or
+// it is shipped with the ACM. For a declared one it returns the request and the beginning of the response.
 func (r *Registry) RunAction(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) (answer string, _ error) {
 	if record.Shipped() {
 		return "", r.runShipped(ctx, a, record)
@@ -30,24 +29,28 @@ func (r *Registry) RunAction(ctx context.Context, a decision.ApplicationRef, rec
 	}
 	c := r.accessOf(s)
 	pods := r.podsOf(a, c)
-	folder, err := c.Folder(ctx, a, "http", pods) // a call shows what that collector does
+	folder, err := c.Folder(ctx, a, "http", pods) // a call uses the credentials of the collector http
 	if err != nil {
 		return "", err
 	}
 	return action.Run(ctx, &s.object.Spec, action.Target{Application: a, Credentials: folder, Pods: maps.Collect(pods.All())}, record)
 }
 
-// declaredActions is an judge.Actions.
+// declaredActions implements judge.Actions.
 type declaredActions v1alpha1.PolicySpec
 
-// FactsOf are the parameters of the need's action.
+// FactsOf returns the parameters of the need's action, or nil if the Policy declares none.
 func (d *declaredActions) FactsOf(need string) map[string]string {
-	return cmp.Or((*v1alpha1.PolicySpec)(d).ActionFor(need), &v1alpha1.Action{}).Parameters
+	declared := (*v1alpha1.PolicySpec)(d).ActionFor(need)
+	if declared == nil {
+		return nil
+	}
+	return declared.Parameters
 }
 
-// runShipped has the client of the application's system meet a need.
+// runShipped runs the action that the ACM ships for the application's system.
 func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) (err error) {
-	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	bound, fault := r.policyWithoutFloor(r.Resolve(a.Namespace, a.Policy))
 	switch {
 	case fault != nil:
 		return errors.New(fault.Message)
@@ -61,7 +64,8 @@ func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, re
 			continue
 		}
 		remote := agent.Remote{Application: a, Need: record.Need, Undo: record.UndoingSince != nil, Pods: r.podsOf(a, c), Settings: collector.Settings, Clock: r.o.Clock}
-		if remote.Secrets, err = c.Folder(ctx, a, name, remote.Pods); err != nil {
+		remote.Secrets, err = c.Folder(ctx, a, name, remote.Pods)
+		if err != nil {
 			return err
 		}
 		ctx, end := memory.Replies.Allow(ctx, a.Namespace)
@@ -71,7 +75,7 @@ func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, re
 	return fmt.Errorf("no collector of policy %s has an action of its own for %s; declare one in a Policy's spec.actions", a.Policy, record.Need.Action)
 }
 
-// podsOf are the application's pods now, with their ports.
+// podsOf returns the application's current pods, with their ports set.
 func (r *Registry) podsOf(a decision.ApplicationRef, c access) *facts.Table[facts.Pod] {
 	rows := r.o.Pods.Pods(a.Namespace, a.Name)
 	for _, p := range rows {
@@ -80,7 +84,7 @@ func (r *Registry) podsOf(a decision.ApplicationRef, c access) *facts.Table[fact
 	return facts.NewStore(nil).Apply(facts.Changes{Pods: rows}).Pods()
 }
 
-// checkActions finds the mistakes of all calls. reachable is nil without a cluster.
+// checkActions returns the mistakes in all calls, undos and parameters. reachable is nil without a cluster.
 func checkActions(actions []v1alpha1.Action, namespace string, reachable func(address string) error) (problems bundle.Problems) {
 	check := func(i int, field string, c *v1alpha1.Call) {
 		address, err := action.Check(c, namespace)
@@ -88,17 +92,19 @@ func checkActions(actions []v1alpha1.Action, namespace string, reachable func(ad
 			err = reachable(address)
 		}
 		if err != nil {
-			problems = append(problems, mistake(fmt.Sprintf("spec.actions[%d].%s", i, field), "%v", err)...)
+			problems = append(problems, problemIn(fmt.Sprintf("spec.actions[%d].%s", i, field), "%v", err)...)
 		}
 	}
 	for i := range actions {
-		if check(i, "call", &actions[i].Call); actions[i].Undo != nil {
+		check(i, "call", &actions[i].Call)
+		if actions[i].Undo != nil {
 			check(i, "undo", actions[i].Undo)
 		}
-		for _, name := range sorted(actions[i].Parameters) {
+		for _, name := range sortedKeys(actions[i].Parameters) {
 			path := actions[i].Parameters[name]
-			if collector, below, _ := strings.Cut(path, "."); below == "" || !slices.Contains(bundle.Collectors(), collector) {
-				problems = append(problems, mistake(fmt.Sprintf("spec.actions[%d].parameters.%.80s", i, name),
+			collector, below, _ := strings.Cut(path, ".")
+			if below == "" || !slices.Contains(bundle.Collectors(), collector) {
+				problems = append(problems, problemIn(fmt.Sprintf("spec.actions[%d].parameters.%.80s", i, name),
 					"%.200q, want a path below data.facts.raw, such as http.{pod}.node_id", path)...)
 			}
 		}

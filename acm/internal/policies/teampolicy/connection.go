@@ -27,16 +27,16 @@ const maxItemBytes = 64 << 10
 
 var allItems = credentials.Items[:]
 
-// access is the credentials.Team of a Policy or of a bundle of the cluster. Equal values keep the collectors running.
+// access is the credentials.Team of a Policy or of a bundle of the cluster. The collectors keep running as long as its value stays equal.
 type access struct {
 	registry *Registry
-	// limited is true for a Policy, whose spec may be nil.
+	// limited is true for a Policy, which may only reach its own namespace and the platform's list. spec may be nil even then.
 	limited bool
 	spec    *v1alpha1.PolicyConnection
-	// hints are those of the cluster's bundle, or nil. A team's own could turn any variable of a pod into a user's name, which
-	// servers repeat in their errors.
+	// hints are those of the cluster's bundle, or nil. A team's own hints are never used: they could turn any variable of a pod into a user
+	// name, which servers repeat in their errors.
 	hints *connection.Hints
-	// portGiven: a collector has a port in the manifest, which comes before the hints.
+	// portGiven is true if the manifest sets a collector's port, which takes precedence over the hints.
 	portGiven bool
 }
 
@@ -47,7 +47,7 @@ type secretField struct {
 	items []string
 }
 
-// secretFields are in the order in which a later one wins.
+// secretFields returns the fields of a connection that name a Secret, without those of its servers. A later one wins.
 func secretFields(c *v1alpha1.PolicyConnection) (named []secretField) {
 	tls := cmp.Or(c.TLS, &v1alpha1.ConnectionTLS{})
 	for _, f := range []secretField{
@@ -66,15 +66,16 @@ func serverField(c *v1alpha1.PolicyConnection, i int) secretField {
 	return secretField{fmt.Sprintf("spec.connection.servers[%d].secretRef", i), &c.Servers[i].SecretRef, allItems}
 }
 
-// Folder reads the Secrets. With an error it still has the limits.
+// Folder returns a collector's credentials, from the Policy's Secrets and from the pods' specs. With an error, the folder still has the
+// limits on what may be reached.
 func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (credentials.Folder, error) {
-	named, err := c.named(ctx, a)
-	var found finding
+	named, err := c.namedCredentials(ctx, a)
+	var found podCredentials
 	if err == nil && bundle.AsksASystem(collector) {
-		found = c.find(ctx, a, named, pods)
+		found = c.findPodCredentials(ctx, a, named, pods)
 	}
-	folder := c.with(named, found.items)
-	if err != nil || found.stranger {
+	folder := c.withPodItems(named, found.items)
+	if err != nil || found.hasUnownedPod {
 		return folder, err
 	}
 	encrypted := c.findEncryption(ctx, a, collector, named, pods, found)
@@ -86,12 +87,13 @@ func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector
 	if err := cmp.Or(err, failed); err != nil {
 		return folder, err
 	}
-	except := c.registry.namespace(a.Namespace).offer(asker{a.Name, collector}, pods, common, func(p *facts.Pod) credentials.Login {
-		if own, read := current[p.UID]; read {
+	loginOf := func(p *facts.Pod) credentials.Login {
+		if own, known := current[p.UID]; known {
 			return own
 		}
 		return common
-	})
+	}
+	except := c.registry.namespaceOf(a.Namespace).offerLogins(collectorKey{a.Name, collector}, pods, common, loginOf)
 	if len(except) > 0 {
 		folder.Given = cmp.Or(folder.Given, &credentials.Given{})
 		folder.Given.Except = except
@@ -100,7 +102,7 @@ func (c access) Folder(ctx context.Context, a decision.ApplicationRef, collector
 }
 
 // currentLogins returns, by UID, what the Secrets and the specs give each pod now. It leaves out the pods of which nothing is known.
-func (c access) currentLogins(named credentials.Folder, pods *facts.Table[facts.Pod], found finding, encrypted encryption) (map[string]credentials.Login, error) {
+func (c access) currentLogins(named credentials.Folder, pods *facts.Table[facts.Pod], found podCredentials, encrypted encryption) (map[string]credentials.Login, error) {
 	type variant struct {
 		revision  [2]string
 		encrypted bool
@@ -115,7 +117,7 @@ func (c access) currentLogins(named credentials.Folder, pods *facts.Table[facts.
 			continue
 		}
 		if _, read := logins[v]; !read {
-			folder := c.with(named, items)
+			folder := c.withPodItems(named, items)
 			if v.encrypted {
 				folder = trustingCA(folder, encrypted.byRevision[v.revision])
 			}
@@ -130,8 +132,8 @@ func (c access) currentLogins(named credentials.Folder, pods *facts.Table[facts.
 	return byPod, nil
 }
 
-// with is a copy of the folder that also has what a pod's spec gives.
-func (c access) with(folder credentials.Folder, found map[string]string) credentials.Folder {
+// withPodItems returns a copy of the folder that also has the items found in a pod's spec.
+func (c access) withPodItems(folder credentials.Folder, found map[string]string) credentials.Folder {
 	if folder.Given == nil && len(found) == 0 {
 		return folder
 	}
@@ -142,34 +144,37 @@ func (c access) with(folder credentials.Folder, found map[string]string) credent
 	if c.spec != nil && c.spec.Username != "" {
 		items["username"] = c.spec.Username
 	}
-	given.Items, given.Found, folder.Given = items, found["password"] != "", &given
+	given.Items = items
+	given.Found = found["password"] != ""
+	folder.Given = &given
 	return folder
 }
 
-// named has what the Policy and --secrets give.
-func (c access) named(ctx context.Context, a decision.ApplicationRef) (credentials.Folder, error) {
+// namedCredentials returns the credentials that the Policy and --secrets name, with the limits on what a Policy may reach.
+func (c access) namedCredentials(ctx context.Context, a decision.ApplicationRef) (credentials.Folder, error) {
 	folder := credentials.Of(c.registry.o.Secrets, a)
 	if !c.limited {
 		return folder, nil
 	}
-	n, spec := c.registry.namespace(a.Namespace), cmp.Or(c.spec, &v1alpha1.PolicyConnection{})
-	own := func(address string) bool {
+	n := c.registry.namespaceOf(a.Namespace)
+	spec := cmp.Or(c.spec, &v1alpha1.PolicyConnection{})
+	isOwnPod := func(address string) bool {
 		ip, _, err := net.SplitHostPort(address)
 		return err == nil && ip != "" && n.registry.o.Pods.Owns(n.name, a.Name, ip)
 	}
 	folder.Given = &credentials.Given{
 		Items: map[string]string{}, Alone: spec.SecretRef != nil, TLS: spec.TLS != nil, ServerName: cmp.Or(spec.TLS, &v1alpha1.ConnectionTLS{}).ServerName,
-		Foreign: func(address string) bool { return n.listed(address) && !own(address) },
+		Foreign: func(address string) bool { return n.isInReachList(address) && !isOwnPod(address) },
 		Route: func(ctx context.Context, address string) (string, error) {
 			var err error
-			if !own(address) {
-				address, err = n.route(ctx, address)
+			if !isOwnPod(address) {
+				address, err = n.resolveAddress(ctx, address)
 			}
 			return address, cmp.Or(err, n.checkNotShared(address))
 		},
 	}
 	for _, f := range secretFields(spec) {
-		items, err := n.items(ctx, f.name, f.ref, f.items)
+		items, err := n.readSecretItems(ctx, f.name, f.ref, f.items)
 		if err != nil {
 			return folder, err
 		}
@@ -178,7 +183,7 @@ func (c access) named(ctx context.Context, a decision.ApplicationRef) (credentia
 	folder.Given.Servers = map[string]map[string]string{}
 	for i := range spec.Servers {
 		f := serverField(spec, i)
-		items, err := n.items(ctx, f.name, f.ref, f.items)
+		items, err := n.readSecretItems(ctx, f.name, f.ref, f.items)
 		if err != nil {
 			return folder, err
 		}
@@ -187,9 +192,9 @@ func (c access) named(ctx context.Context, a decision.ApplicationRef) (credentia
 	return folder, nil
 }
 
-// items reads one Secret by name. No error has a value of it.
-func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.SecretKeys, wanted []string) (map[string]string, error) {
-	return read(ctx, n, fmt.Sprintf("%s %q", field, *ref), readFresh, func(ctx context.Context) (map[string]string, error) {
+// readSecretItems reads the wanted items from the Secret that a field names. No error contains a value of the Secret.
+func (n *namespace) readSecretItems(ctx context.Context, field string, ref *v1alpha1.SecretKeys, wanted []string) (map[string]string, error) {
+	return readCached(ctx, n, fmt.Sprintf("%s %q", field, *ref), readFresh, func(ctx context.Context) (map[string]string, error) {
 		// Version 0 lets the API server answer from its cache.
 		secret, err := n.registry.o.Client.CoreV1().Secrets(n.name).Get(ctx, ref.Name, metav1.GetOptions{ResourceVersion: "0"})
 		if apierrors.IsForbidden(err) {
@@ -198,23 +203,28 @@ func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.Secre
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", field, err)
 		}
-		items, size, has := map[string]string{}, 0, strings.Join(sorted(secret.Data), ", ")
+		items := map[string]string{}
+		size := 0
+		has := strings.Join(sortedKeys(secret.Data), ", ")
 		for _, item := range wanted {
 			key := cmp.Or(ref.Keys[item], item)
-			if value, there := secret.Data[key]; there {
-				items[item], size = string(value), size+len(value)
-			} else if ref.Keys[item] != "" || len(wanted) < len(allItems) {
-				return nil, mistake(field, "Secret %s has no key %.80q; it has: %.300s", ref.Name, key, has)
+			value, present := secret.Data[key]
+			required := ref.Keys[item] != "" || len(wanted) < len(allItems)
+			if present {
+				items[item] = string(value)
+				size += len(value)
+			} else if required {
+				return nil, problemIn(field, "Secret %s has no key %.80q; it has: %.300s", ref.Name, key, has)
 			}
 		}
 		switch {
 		case len(items) == 0:
 			if field == sourceSecretField {
-				return nil, mistake(field, "Secret %s has none of the keys password, token, .dockerconfigjson and ca.crt; it has: %.300s", ref.Name, has)
+				return nil, problemIn(field, "Secret %s has none of the keys password, token, .dockerconfigjson and ca.crt; it has: %.300s", ref.Name, has)
 			}
-			return nil, mistake(field, "Secret %s has no key password or token; write keys: {password: KEY} with one of: %.300s", ref.Name, has)
+			return nil, problemIn(field, "Secret %s has no key password or token; write keys: {password: KEY} with one of: %.300s", ref.Name, has)
 		case size > maxItemBytes:
-			return nil, mistake(field, "what is read of Secret %s is larger than %d KiB; name one with only the CA of the members", ref.Name, maxItemBytes>>10)
+			return nil, problemIn(field, "what is read of Secret %s is larger than %d KiB; name one with only the CA of the members", ref.Name, maxItemBytes>>10)
 		}
 		return items, nil
 	})
@@ -222,24 +232,27 @@ func (n *namespace) items(ctx context.Context, field string, ref *v1alpha1.Secre
 
 var _ credentials.Learner = access{}
 
-// Admit is for a pod of no known application, which has proven no port.
+// Admit is AdmitTo for a pod of no known application, which has therefore no proven port.
 func (c access) Admit(p *facts.Pod) { c.AdmitTo(decision.ApplicationRef{}, p) }
 
-// AdmitTo writes the ports where collectors read them.
+// AdmitTo writes the ports of the hints and of the Policy into the pod's annotations, where collectors read them. Under a Policy, it also
+// marks a pod that its workload does not own, so that no collector connects to it.
 func (c access) AdmitTo(a decision.ApplicationRef, p *facts.Pod) {
-	c.hintPorts(p)
+	c.setHintedPorts(p)
 	if c.limited && !p.Owned {
 		p.Unasked = fmt.Sprintf("workload %s does not own the pod, so it is not asked and gets no credentials", p.Set)
 	}
 	if c.spec == nil || len(c.spec.Ports) == 0 {
 		return
 	}
-	for _, key := range sorted(c.spec.Ports) {
+	for _, key := range sortedKeys(c.spec.Ports) {
 		port := c.spec.Ports[key]
 		number := numberOf(port, p)
 		// A rollout may be moving the port. Until then a pod stays on the one that it declares, and has answered on.
-		if declared := slices.Collect(maps.Values(p.Ports)); !slices.Contains(declared, number) {
-			if proven, err := strconv.Atoi(c.registry.namespace(a.Namespace).provenPort(p, key)); err == nil && slices.Contains(declared, proven) {
+		declared := slices.Collect(maps.Values(p.Ports))
+		if !slices.Contains(declared, number) {
+			proven, err := strconv.Atoi(c.registry.namespaceOf(a.Namespace).provenPort(p, key))
+			if err == nil && slices.Contains(declared, proven) {
 				number = proven
 			}
 		}
@@ -249,25 +262,25 @@ func (c access) AdmitTo(a decision.ApplicationRef, p *facts.Pod) {
 
 // SetPorts applies a Policy's connection.ports to a pod, for commands that run without a Registry.
 func SetPorts(p *facts.Pod, ports map[string]intstr.IntOrString) {
-	for _, key := range sorted(ports) {
+	for _, key := range sortedKeys(ports) {
 		setPolicyPort(p, key, ports[key], numberOf(ports[key], p))
 	}
 }
 
-// numberOf returns 0 for a name that the pod does not declare.
+// numberOf returns the port's number, or 0 for a name that the pod does not declare.
 func numberOf(port intstr.IntOrString, p *facts.Pod) int {
 	return cmp.Or(port.IntValue(), p.Ports[port.StrVal])
 }
 
 func setPolicyPort(p *facts.Pod, key string, written intstr.IntOrString, number int) {
 	if number == 0 {
-		p.Unasked = fmt.Sprintf("spec.connection.ports.%s: the pod has no port %q; it has: %.300s", key, written.String(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "none"))
+		p.Unasked = fmt.Sprintf("spec.connection.ports.%s: the pod has no port %q; it has: %.300s", key, written.String(), cmp.Or(strings.Join(sortedKeys(p.Ports), ", "), "none"))
 	}
 	setPort(p, key, number)
 }
 
-// hintPorts leaves a pod's own annotations as they are.
-func (c access) hintPorts(p *facts.Pod) {
+// setHintedPorts sets the ports that the bundle's hints find in a pod. It leaves the pod's own annotations as they are.
+func (c access) setHintedPorts(p *facts.Pod) {
 	if c.hints == nil || c.portGiven {
 		return
 	}

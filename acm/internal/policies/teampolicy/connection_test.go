@@ -223,7 +223,7 @@ func TestReach(t *testing.T) {
 
 // folderOf has the credentials and the limits of an application under its Policy.
 func (u *tenant) folderOf(a decision.ApplicationRef) (credentials.Folder, error) {
-	return u.accessOf(u.stateOf(a.Namespace, a.Policy)).named(u.Context(), a)
+	return u.accessOf(u.stateOf(a.Namespace, a.Policy)).namedCredentials(u.Context(), a)
 }
 
 // A server keeps the password that it started with, whatever its Secret says by now.

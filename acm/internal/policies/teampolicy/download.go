@@ -24,33 +24,36 @@ const dockerConfig, oldDockerConfig = ".dockerconfigjson", ".dockercfg"
 
 var sourceItems = slices.Concat(allItems, []string{dockerConfig, oldDockerConfig})
 
-// download reaches what collectors reach. That also holds for a registry's token service, and for redirects.
-func (n *namespace) download(ctx context.Context, remote bundle.Remote, secret *v1alpha1.NameReference) (*bundle.Content, error) {
+// downloadBundle fetches a remote bundle. It may only reach what collectors may reach, also for a registry's token service and for
+// redirects.
+func (n *namespace) downloadBundle(ctx context.Context, remote bundle.Remote, secret *v1alpha1.NameReference) (*bundle.Content, error) {
 	origin, err := remote.Origin()
 	if err != nil {
 		return nil, err
 	}
 	address := web.Address(origin)
-	if err := n.reachable(address); err != nil {
-		return nil, mistake(sourceField, "%v", err)
+	if err := n.checkReachable(address); err != nil {
+		return nil, problemIn(sourceField, "%v", err)
 	}
-	folder := credentials.Folder{Given: &credentials.Given{Route: n.route}}
+	folder := credentials.Folder{Given: &credentials.Given{Route: n.resolveAddress}}
 	if secret != nil {
-		if folder.Given.Items, err = n.items(ctx, sourceSecretField, &v1alpha1.SecretKeys{NameReference: *secret}, sourceItems); err != nil {
+		folder.Given.Items, err = n.readSecretItems(ctx, sourceSecretField, &v1alpha1.SecretKeys{NameReference: *secret}, sourceItems)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if remote.Login, err = loginAt(ctx, origin.Host, folder.Given.Items); err != nil {
-		return nil, mistake(sourceSecretField, "%v", err)
+	remote.Login, err = loginAt(ctx, origin.Host, folder.Given.Items)
+	if err != nil {
+		return nil, problemIn(sourceSecretField, "%v", err)
 	}
 	transport := &http.Transport{DialContext: folder.DialPlain, DialTLSContext: n.dialSource(folder, address), MaxResponseHeaderBytes: 64 << 10, DisableCompression: true}
 	defer transport.CloseIdleConnections()
 	remote.Transport = transport
-	return holding(ctx, n.downloading, func() (*bundle.Content, error) {
-		if err := n.reads().WaitN(ctx, readsPerSecond/2); err != nil {
+	return withToken(ctx, n.downloading, func() (*bundle.Content, error) {
+		if err := n.readLimiter().WaitN(ctx, readsPerSecond/2); err != nil {
 			return nil, errTooManyReads
 		}
-		return holding(ctx, n.registry.downloads, func() (*bundle.Content, error) {
+		return withToken(ctx, n.registry.downloads, func() (*bundle.Content, error) {
 			ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 			defer cancel()
 			return remote.Download(ctx)
@@ -58,7 +61,8 @@ func (n *namespace) download(ctx context.Context, remote bundle.Remote, secret *
 	})
 }
 
-// dialSource shows a client certificate only to the source. Its token service and its storage may have its CA, or a public one.
+// dialSource returns a TLS dialer that presents a client certificate only to the source. The source's token service and storage may have
+// its CA, or a public one.
 func (n *namespace) dialSource(folder credentials.Folder, source string) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, downloadTimeout) // http.Transport goes on after the request has ended
@@ -71,15 +75,16 @@ func (n *namespace) dialSource(folder credentials.Folder, source string) func(ct
 			roots = x509.NewCertPool()
 		}
 		roots.AppendCertsFromPEM([]byte(folder.Given.Items["ca.crt"]))
-		host, _, _ := net.SplitHostPort(address) //nolint:errcheck // route refuses such an address
-		if address, err = n.route(ctx, address); err != nil {
+		host, _, _ := net.SplitHostPort(address) //nolint:errcheck // resolveAddress refuses such an address
+		address, err = n.resolveAddress(ctx, address)
+		if err != nil {
 			return nil, err
 		}
 		return (&tls.Dialer{Config: &tls.Config{RootCAs: roots, ServerName: host, MinVersion: tls.VersionTLS12}}).DialContext(ctx, network, address)
 	}
 }
 
-// loginAt is the Secret's login for a host. No error has a value of the Secret.
+// loginAt returns the login for a host from the items of a Secret. No error contains a value of the Secret.
 func loginAt(ctx context.Context, host string, items map[string]string) (auth.Credential, error) {
 	text := func(key string) string { return strings.TrimSpace(items[key]) }
 	config := text(dockerConfig)

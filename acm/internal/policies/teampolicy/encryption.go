@@ -17,12 +17,12 @@ import (
 	"assent.dev/assent/operator/api/connection"
 )
 
-// negotiatesTLS has the port keys of protocols that begin without TLS and then agree on it. A handshake tells nothing about those.
+// negotiatesTLS has the port keys of protocols that begin without TLS and then agree on it. A handshake shows nothing about those.
 var negotiatesTLS = []string{"postgresql", "mysql", "galera"}
 
 // specTLS is what a pod's spec says about TLS, besides the hints' candidates.
 type specTLS struct {
-	// ports surely speak TLS. suggested is true if the hints' switch is on, or the image has certificates of its own.
+	// ports certainly speak TLS. suggested is true if the hints' switch is on, or the image has certificates of its own.
 	ports     []int
 	suggested bool
 	// meshed is true if a sidecar would answer a handshake in the server's place.
@@ -42,7 +42,7 @@ func isCA(c connection.Candidate) bool { return c.Main == "ca.crt" }
 
 // encryption is what is known of the pods that speak TLS although neither a Policy nor the hints give their CA.
 type encryption struct {
-	// pods says by UID whether a pod is one of them. byRevision has the mounted CAs of their revisions, or an empty text.
+	// pods reports by UID whether a pod is one of them. byRevision has the mounted CAs of their revisions, or an empty text.
 	pods       map[string]bool
 	byRevision map[[2]string]string
 	// common are the CAs of the first of those pods.
@@ -52,7 +52,7 @@ type encryption struct {
 	problem error
 }
 
-// portKeyOf returns the key of a collector's port in the hints, or "" if TLS on that port is not for the ACM to find out.
+// portKeyOf returns the key of a collector's port in the hints, or "" if the ACM does not detect TLS on that port.
 func (c access) portKeyOf(collector string) string {
 	key, _, _ := strings.Cut(collector, "-") // redis-cluster has the port of redis
 	if c.hints == nil || c.portGiven || len(c.hints.Ports[key]) == 0 || slices.Contains(negotiatesTLS, key) {
@@ -62,20 +62,20 @@ func (c access) portKeyOf(collector string) string {
 }
 
 // findEncryption finds the pods whose port for a collector speaks TLS, and reads the CAs that they have mounted.
-func (c access) findEncryption(ctx context.Context, a decision.ApplicationRef, collector string, named credentials.Folder, pods *facts.Table[facts.Pod], found finding) encryption {
+func (c access) findEncryption(ctx context.Context, a decision.ApplicationRef, collector string, named credentials.Folder, pods *facts.Table[facts.Pod], found podCredentials) encryption {
 	key := c.portKeyOf(collector)
 	if key == "" || named.TLS() != (credentials.Files{}) {
 		return encryption{}
 	}
-	n := c.registry.namespace(a.Namespace)
+	n := c.registry.namespaceOf(a.Namespace)
 	specs := map[[2]string]specTLS{}
-	for _, spec := range n.candidates(ctx, c.hints, pods) {
+	for _, spec := range n.readPodSpecs(ctx, c.hints, pods) {
 		if found.byRevision[spec.revision]["ca.crt"] == "" {
 			specs[spec.revision] = spec.tls
 		}
 	}
 	e := encryption{pods: map[string]bool{}, byRevision: map[[2]string]string{}}
-	var open []endpoint
+	var undecided []endpoint
 	rows := maps.Collect(pods.All())
 	for _, p := range rows {
 		spec, read := specs[revisionOf(p)]
@@ -83,15 +83,16 @@ func (c access) findEncryption(ctx context.Context, a decision.ApplicationRef, c
 			continue
 		}
 		address := ask.Address(p, portAnnotation(key), c.hints.Ports[key][0].IntValue())
+		isTLSPort := func(port int) bool { return strings.HasSuffix(address, fmt.Sprint(":", port)) }
 		switch {
-		case slices.ContainsFunc(spec.ports, func(port int) bool { return strings.HasSuffix(address, fmt.Sprint(":", port)) }):
+		case slices.ContainsFunc(spec.ports, isTLSPort):
 			e.pods[p.UID] = true
 		case !spec.meshed:
-			open = append(open, endpoint{pod: p, address: address, suggestsTLS: spec.suggested})
+			undecided = append(undecided, endpoint{pod: p, address: address, suggestsTLS: spec.suggested})
 		}
 	}
-	maps.Copy(e.pods, n.speakingTLS(ctx, asker{a.Name, collector}, named, open))
-	for _, name := range sorted(rows) {
+	maps.Copy(e.pods, n.speakingTLS(ctx, collectorKey{a.Name, collector}, named, undecided))
+	for _, name := range sortedKeys(rows) {
 		revision := revisionOf(rows[name])
 		if _, done := e.byRevision[revision]; done || !e.pods[rows[name].UID] {
 			continue
@@ -112,7 +113,7 @@ func (e *encryption) readCAs(ctx context.Context, n *namespace, places []connect
 		if !slices.Contains(e.secrets, place.Secret) {
 			e.secrets = append(e.secrets, place.Secret)
 		}
-		text, err := n.key(ctx, place)
+		text, err := n.readSecretKey(ctx, place)
 		e.problem = cmp.Or(e.problem, err)
 		if strings.Contains(text, "-----BEGIN CERTIFICATE-----") && !slices.Contains(all, text) {
 			all = append(all, text)
@@ -146,8 +147,9 @@ func (c access) announcedCAs(named credentials.Folder, spec *corev1.PodSpec) (se
 	return secrets
 }
 
-// advice is for a pod that answers in TLS with a certificate that the ACM does not accept.
-func (e encryption) advice(write string) string {
+// untrustedAdvice returns the advice for a pod that answers in TLS with a certificate that the ACM does not accept. write begins the
+// instruction to set a Policy's connection.
+func (e encryption) untrustedAdvice(write string) string {
 	searched := "the pod mounts no Secret with a CA that the ACM may use"
 	if len(e.secrets) > 0 {
 		searched = "the ACM looked for its CA in Secret " + strings.Join(e.secrets, ", ")

@@ -209,17 +209,17 @@ func (s *site) problem() string {
 	ctx := ask.Patiently(s.Context(), time.Minute) // no result may depend on a time-out
 	seen := collect.Once(ctx, map[string]collectorapi.Kind{s.collector: s.kind}, s.clock, application, manifest, facts.Changes{Pods: s.rows()})
 	require.NotNil(s, seen.Members().Get("db-0"), "%+v", seen.Collectors())
-	return silence(seen.Members().Get("db-0"))
+	return whyNoAnswer(seen.Members().Get("db-0"))
 }
 
 // found is what Members tells the operator.
-func (s *site) found() finding {
+func (s *site) found() podCredentials {
 	rows := s.rows()
 	s.AdmitTo(application, rows["db-0"])
 	pods := facts.NewStore(nil).Apply(facts.Changes{Pods: rows}).Pods()
-	named, err := s.named(s.Context(), application)
+	named, err := s.namedCredentials(s.Context(), application)
 	require.NoError(s, err)
-	found := s.find(s.Context(), application, named, pods)
+	found := s.findPodCredentials(s.Context(), application, named, pods)
 	s.addEncryption(s.Context(), application, []string{s.collector}, named, pods, &found)
 	return found
 }
@@ -326,7 +326,7 @@ func TestTLSThatNoSpecShows(t *testing.T) {
 		s.secrets["ours/ca.crt"] = issue(t, "db.shop.svc")[certs.CA]
 		problem := s.problem()
 		require.Contains(t, problem, "unknown authority")
-		advice, connectionHelps := s.advice(application, s.found(), s.rows()["db-0"], &acmv1.MemberSight{Problem: problem})
+		advice, connectionHelps := s.adviceFor(application, s.found(), s.rows()["db-0"], &acmv1.MemberSight{Problem: problem})
 		require.Contains(t, advice, "the member answers in TLS, and the ACM looked for its CA in Secret ours")
 		require.True(t, connectionHelps)
 		require.Nil(t, s.shown.Load())

@@ -18,13 +18,17 @@ import (
 
 // A server may turn TLS on in a file that the ACM cannot read. The ACM then finds out with a handshake, in which it shows no credentials.
 
-// handshakeTimeout bounds handshakes that run together, and handshakeEvery is the least time between two with one pod.
-const handshakeTimeout, handshakeEvery = time.Second, 30 * time.Second
+const (
+	// handshakeTimeout bounds the handshakes that run together.
+	handshakeTimeout = time.Second
+	// handshakeEvery is the minimum time between two handshakes with one pod.
+	handshakeEvery = 30 * time.Second
+)
 
 var (
-	// likeATLSServer finds the ways in which a server with TLS ends a plain connection.
+	// likeATLSServer matches the errors with which a server with TLS ends a plain connection.
 	likeATLSServer = regexp.MustCompile(`(?i)\bEOF\b|connection reset|broken pipe|malformed HTTP|HTTP request (was sent )?to (an )?HTTPS|requires TLS|TLS handshake|Bad TLS header`)
-	// likeAPlainServer finds Go's words for an answer to a handshake that is no TLS.
+	// likeAPlainServer matches Go's errors for an answer to a handshake that is not TLS.
 	likeAPlainServer = regexp.MustCompile(`does not look like a TLS handshake|HTTP response to HTTPS client`)
 )
 
@@ -37,7 +41,7 @@ const (
 	transportTLS
 )
 
-// transports is what the handshakes with one asker's pods have shown. It belongs to the namespace's lock.
+// transports is what the handshakes with one collector's pods have shown. The namespace's lock guards it.
 type transports struct {
 	// pods are by UID.
 	pods map[string]*podTransport
@@ -64,8 +68,8 @@ type endpoint struct {
 	suggestsTLS bool
 }
 
-// speakingTLS reports by UID whether each pod answers in TLS. A pod that may do so counts until a handshake shows otherwise.
-func (n *namespace) speakingTLS(ctx context.Context, to asker, route credentials.Folder, endpoints []endpoint) map[string]bool {
+// speakingTLS reports by UID whether each pod answers in TLS. A pod that may do so counts as such until a handshake shows otherwise.
+func (n *namespace) speakingTLS(ctx context.Context, to collectorKey, route credentials.Folder, endpoints []endpoint) map[string]bool {
 	n.shakeHandsWhereDue(ctx, to, route, endpoints)
 	n.shakeHandsWhereDue(ctx, to, route, endpoints) // one pod's TLS makes the others due
 
@@ -75,24 +79,25 @@ func (n *namespace) speakingTLS(ctx context.Context, to asker, route credentials
 	ofRevision := known.byRevision()
 	speaking := map[string]bool{}
 	for _, e := range endpoints {
-		speaks, assumed := known.guess(e, ofRevision)
+		speaks, assumed := known.transportOf(e, ofRevision)
 		speaking[e.pod.UID] = speaks == transportTLS || assumed
 	}
 	return speaking
 }
 
-func (n *namespace) shakeHandsWhereDue(ctx context.Context, to asker, route credentials.Folder, endpoints []endpoint) {
+// shakeHandsWhereDue runs the handshakes that are due, in parallel, and records their results.
+func (n *namespace) shakeHandsWhereDue(ctx context.Context, to collectorKey, route credentials.Folder, endpoints []endpoint) {
 	ctx, cancel := ask.Within(ctx, handshakeTimeout)
 	defer cancel()
 	var running sync.WaitGroup
 	for _, e := range n.dueForHandshake(to, endpoints) {
-		running.Go(func() { n.noteHandshake(to, e.pod, shakeHands(ctx, route, e.address)) })
+		running.Go(func() { n.recordHandshake(to, e.pod, shakeHands(ctx, route, e.address)) })
 	}
 	running.Wait()
 }
 
-// transportsOf needs the namespace's lock.
-func (n *namespace) transportsOf(to asker) *transports {
+// transportsOf returns a collector's record, and creates it if there is none. The caller holds n.mu.
+func (n *namespace) transportsOf(to collectorKey) *transports {
 	if n.transports[to] == nil {
 		n.transports[to] = &transports{pods: map[string]*podTransport{}}
 	}
@@ -100,7 +105,7 @@ func (n *namespace) transportsOf(to asker) *transports {
 	return n.transports[to]
 }
 
-// byRevision prefers TLS where the pods of a revision differ.
+// byRevision returns the transport of each revision. Where the pods of a revision differ, TLS wins.
 func (t *transports) byRevision() map[[2]string]transport {
 	all := map[[2]string]transport{}
 	for _, p := range t.pods {
@@ -109,8 +114,8 @@ func (t *transports) byRevision() map[[2]string]transport {
 	return all
 }
 
-// guess returns what the pod has shown, or else whether it is treated as one with TLS.
-func (t *transports) guess(e endpoint, ofRevision map[[2]string]transport) (speaks transport, assumesTLS bool) {
+// transportOf returns what a handshake with the pod has shown. If that is unknown, it reports whether the pod is treated as one with TLS.
+func (t *transports) transportOf(e endpoint, ofRevision map[[2]string]transport) (speaks transport, assumesTLS bool) {
 	if own := t.pods[e.pod.UID]; own != nil && own.speaks != transportUnknown {
 		return own.speaks, false
 	}
@@ -121,7 +126,7 @@ func (t *transports) guess(e endpoint, ofRevision map[[2]string]transport) (spea
 }
 
 // dueForHandshake returns the pods whose TLS is only assumed, or whose answers raise doubts. It forgets pods that are gone.
-func (n *namespace) dueForHandshake(to asker, endpoints []endpoint) (due []endpoint) {
+func (n *namespace) dueForHandshake(to collectorKey, endpoints []endpoint) (due []endpoint) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	known := n.transportsOf(to)
@@ -134,7 +139,7 @@ func (n *namespace) dueForHandshake(to asker, endpoints []endpoint) (due []endpo
 			known.pods[e.pod.UID] = &podTransport{revision: revisionOf(e.pod)}
 		}
 		own := known.pods[e.pod.UID]
-		_, assumed := known.guess(e, ofRevision)
+		_, assumed := known.transportOf(e, ofRevision)
 		wanted := assumed || own.doubted
 		allowed := now.Sub(own.tried) >= handshakeEvery || (e.pod.Ready && !own.wasReady)
 		if wanted && allowed && e.pod.Phase == "Running" {
@@ -154,13 +159,14 @@ type handshakeResult int
 const (
 	refused handshakeResult = iota
 	unreachable
-	// unanswered: most plain servers hang up, and Redis waits for more. A server with TLS does the same while it starts or stops.
+	// unanswered is the result of most plain servers, which hang up, and of Redis, which waits for more. A server with TLS does the same
+	// while it starts or stops.
 	unanswered
 	answeredPlain
 	answeredTLS
 )
 
-func (n *namespace) noteHandshake(to asker, p *facts.Pod, result handshakeResult) {
+func (n *namespace) recordHandshake(to collectorKey, p *facts.Pod, result handshakeResult) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	known := n.transportsOf(to)
@@ -184,8 +190,9 @@ func (n *namespace) noteHandshake(to asker, p *facts.Pod, result handshakeResult
 	}
 }
 
-// doubtTransport notes an answer that does not fit the login's TLS, and reports whether a handshake is due. It needs the namespace's lock.
-func (n *namespace) doubtTransport(to asker, uid string, encrypted bool, problem string) bool {
+// doubtTransport marks a pod for a new handshake if its error does not fit whether the login used TLS, and reports whether it did. The
+// caller holds n.mu.
+func (n *namespace) doubtTransport(to collectorKey, uid string, encrypted bool, problem string) bool {
 	known := n.transports[to]
 	if known == nil || known.pods[uid] == nil {
 		return false
@@ -202,7 +209,8 @@ func (n *namespace) doubtTransport(to asker, uid string, encrypted bool, problem
 	return true
 }
 
-// shakeHands trusts no CA, so the handshake ends at the server's certificate.
+// shakeHands tries a TLS handshake, and returns how the server reacted. It trusts no CA, so the handshake ends at the server's
+// certificate.
 func shakeHands(ctx context.Context, route credentials.Folder, address string) handshakeResult {
 	conn, err := route.DialPlain(ctx, "tcp", address)
 	if timeout, is := errors.AsType[net.Error](err); is && timeout.Timeout() {
@@ -215,8 +223,9 @@ func shakeHands(ctx context.Context, route credentials.Folder, address string) h
 	host, _, _ := net.SplitHostPort(address) //nolint:errcheck // it was dialed
 	err = tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host, RootCAs: x509.NewCertPool()}).HandshakeContext(ctx)
 	alert, isNetworkError := errors.AsType[*net.OpError](err)
+	sentAlert := isNetworkError && alert.Op == "remote error"
 	switch {
-	case errors.As(err, new(*tls.CertificateVerificationError)), isNetworkError && alert.Op == "remote error":
+	case errors.As(err, new(*tls.CertificateVerificationError)), sentAlert:
 		return answeredTLS
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return answeredPlain

@@ -8,12 +8,14 @@ import (
 	"assent.dev/assent/operator/api/connection"
 )
 
-// knownHints are those of one load of a bundle.
+// knownHints are the hints of one load of a bundle.
 type knownHints struct {
-	of, hints *connection.Hints
+	// loaded is the pointer in that load's manifest. hints is the earliest pointer to an equal value.
+	loaded, hints *connection.Hints
 }
 
-// hintsOf gives the same pointer while a bundle's hints say the same, so an edit of its rules restarts no collector.
+// hintsOf returns a bundle's connection hints, or nil. It returns the same pointer while the hints stay equal, so an edit of the rules
+// restarts no collector.
 func (r *Registry) hintsOf(name string) *connection.Hints {
 	loaded, _ := r.o.Bundles.LastGood(name)
 	if loaded == nil || loaded.Bundle.Manifest.Connection == nil {
@@ -22,7 +24,7 @@ func (r *Registry) hintsOf(name string) *connection.Hints {
 	now := knownHints{loaded.Bundle.Manifest.Connection, loaded.Bundle.Manifest.Connection}
 	stored, _ := r.hints.LoadOrStore(name, now)
 	was := stored.(knownHints)
-	if was.of == now.of {
+	if was.loaded == now.loaded {
 		return was.hints
 	}
 	if reflect.DeepEqual(was.hints, now.hints) {
@@ -32,15 +34,17 @@ func (r *Registry) hintsOf(name string) *connection.Hints {
 	return now.hints
 }
 
-// accessOf has the hints of the bundle that a Policy extends.
+// accessOf returns the access of a Policy, with the hints of the bundle that it extends.
 func (r *Registry) accessOf(s *state) access {
 	c := access{registry: r, limited: true, spec: s.connection}
 	if s.good != nil {
-		c.hints, c.portGiven = r.hintsOf(s.good.spec.Extends), givesPort(s.good.loaded.Policy)
+		c.hints = r.hintsOf(s.good.spec.Extends)
+		c.portGiven = givesPort(s.good.loaded.Policy)
 	}
 	return c
 }
 
+// givesPort reports whether the manifest sets the port of a database's collector.
 func givesPort(p contract.Policy) bool {
 	for name, c := range p.Manifest().Collectors {
 		if bundle.AsksASystem(name) && c.Settings["port"] != nil {

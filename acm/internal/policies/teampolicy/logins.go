@@ -17,61 +17,58 @@ import (
 // what is current for it, and else what it has accepted before. That is only in memory, and goes with the pod.
 
 const (
-	// turnEvery keeps a pod that accepts neither login from making its collector start over at each collection.
-	turnEvery = 10 * time.Second
-	// loginsLast is how long the logins of an application are kept after it was last asked.
-	loginsLast = time.Hour
+	// switchLoginEvery is the minimum time between two switches of a pod's login. Otherwise a pod that accepts neither login would make its
+	// collector start over at each collection.
+	switchLoginEvery = 10 * time.Second
+	// loginRetention is how long the logins of an application are kept after its last collection.
+	loginRetention = time.Hour
 )
 
-// asker is one collector of one application.
-type asker struct{ application, collector string }
+// collectorKey identifies one collector of one application.
+type collectorKey struct{ application, collector string }
 
-// logins are those of an asker's pods, by UID.
+// logins are those of one collector's pods, by UID.
 type logins struct {
 	pods map[string]*podLogin
 	used time.Time
 }
 
+// podLogin has the two logins that the ACM may offer to one pod.
 type podLogin struct {
 	revision [2]string
 	// current is what the Secrets and the pod's spec say now. other is offered if the pod refuses that.
 	current, other credentials.Login
-	// accepted is nil until the pod has answered. It did so on ports.
+	// accepted is the login that the pod last accepted, or nil. ports are the pod's annotations, with its ports, at that time.
 	accepted *credentials.Login
 	ports    map[string]string
+	// onOther is true while other is offered. switched is when that last changed.
 	onOther  bool
-	turned   time.Time
+	switched time.Time
 }
 
-func (p *podLogin) offered() credentials.Login {
+func (p *podLogin) offeredLogin() credentials.Login {
 	if p.onOther {
 		return p.other
 	}
 	return p.current
 }
 
-// offer returns the logins that differ from the application's common one, by IP address.
-func (n *namespace) offer(to asker, pods *facts.Table[facts.Pod], common credentials.Login, current func(*facts.Pod) credentials.Login) map[string]credentials.Login {
-	now := map[string]credentials.Login{}
+// offerLogins updates the login of each pod, and returns those that differ from the application's common one, by IP address.
+func (n *namespace) offerLogins(to collectorKey, pods *facts.Table[facts.Pod], common credentials.Login, current func(*facts.Pod) credentials.Login) map[string]credentials.Login {
+	currentByUID := map[string]credentials.Login{}
 	for _, p := range pods.All() {
 		if p.Owned && p.IP != "" {
-			now[p.UID] = current(p)
+			currentByUID[p.UID] = current(p)
 		}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	known := n.logins[to].pods
-	ofRevision := map[[2]string]*credentials.Login{}
-	for _, l := range known {
-		for _, key := range [][2]string{l.revision, {l.revision[0]}} { // most servers keep their password with their data, through all revisions
-			if l.accepted != nil && *l.accepted != l.current || ofRevision[key] == nil {
-				ofRevision[key] = l.accepted
-			}
-		}
-	}
-	next, except := logins{map[string]*podLogin{}, n.registry.o.Clock.Now()}, map[string]credentials.Login{}
+	ofRevision := acceptedByRevision(known)
+	next := logins{map[string]*podLogin{}, n.registry.o.Clock.Now()}
+	except := map[string]credentials.Login{}
 	for _, p := range pods.All() {
-		login, asked := now[p.UID]
+		login, asked := currentByUID[p.UID]
 		if !asked {
 			continue
 		}
@@ -79,19 +76,38 @@ func (n *namespace) offer(to asker, pods *facts.Table[facts.Pod], common credent
 		if l == nil {
 			l = &podLogin{revision: revisionOf(p)}
 		}
-		if next.pods[p.UID] = l; l.current != login {
-			l.current, l.onOther, l.turned = login, false, time.Time{}
+		next.pods[p.UID] = l
+		if l.current != login {
+			l.current = login
+			l.onOther = false
+			l.switched = time.Time{}
 		}
 		l.chooseOther(cmp.Or(ofRevision[l.revision], ofRevision[[2]string{p.Set}]), common)
-		if l.offered() != common {
-			except[p.IP] = l.offered()
+		if l.offeredLogin() != common {
+			except[p.IP] = l.offeredLogin()
 		}
 	}
 	n.logins[to] = next
 	return except
 }
 
-// chooseOther prefers what the pod has accepted, then what a pod like it has. It gives up TLS only for a pod that has answered without.
+// acceptedByRevision returns a login that some pod has accepted, for each set and revision, and for each set with an empty revision:
+// most servers keep their password with their data, through all revisions. It prefers a login that is no longer the current one.
+func acceptedByRevision(known map[string]*podLogin) map[[2]string]*credentials.Login {
+	accepted := map[[2]string]*credentials.Login{}
+	for _, l := range known {
+		acceptedOlder := l.accepted != nil && *l.accepted != l.current
+		for _, key := range [][2]string{l.revision, {l.revision[0]}} {
+			if acceptedOlder || accepted[key] == nil {
+				accepted[key] = l.accepted
+			}
+		}
+	}
+	return accepted
+}
+
+// chooseOther sets the fallback login. It prefers what the pod has accepted, then what a pod of its revision has, then the common one. It
+// gives up TLS only for a pod that has answered without TLS.
 func (p *podLogin) chooseOther(ofRevision *credentials.Login, common credentials.Login) {
 	switch {
 	case p.accepted != nil && *p.accepted != p.current:
@@ -106,35 +122,44 @@ func (p *podLogin) chooseOther(ofRevision *credentials.Login, common credentials
 	p.onOther = p.onOther && p.other != p.current
 }
 
-// Learn notes which pods have answered to what the folder showed them.
+// Learn records which pods have accepted the logins in shown, and switches the login of those that refused. It reports whether the
+// collection should be repeated.
 func (c access) Learn(a decision.ApplicationRef, collector string, shown credentials.Folder, pods *facts.Table[facts.Pod], found *facts.Facts) (again bool) {
-	n, now := c.registry.namespace(a.Namespace), c.registry.o.Clock.Now()
+	n := c.registry.namespaceOf(a.Namespace)
+	now := c.registry.o.Clock.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	common, err := shown.Whole()
 	for name, p := range pods.All() {
-		l, m := n.logins[asker{a.Name, collector}].pods[p.UID], found.Members[name]
+		l := n.logins[collectorKey{a.Name, collector}].pods[p.UID]
+		m := found.Members[name]
 		if err != nil || l == nil || m == nil || p.Unasked != "" {
 			continue
 		}
 		login := shown.At(p.IP, common)
-		switch why := silence(m); {
-		case login != l.offered(): // another collection has turned meanwhile
+		why := whyNoAnswer(m)
+		switch {
+		case login != l.offeredLogin(): // another collection has switched the login meanwhile
 			again = again || why != ""
-		case why == "" && m.Healthy != nil && !*m.Healthy: // a server that starts may say so to anybody, or its peers have said it
+		case why == "" && m.Healthy != nil && !*m.Healthy:
+			// "Unhealthy" proves no login: a starting server may answer that to anybody, or its peers have reported it.
 		case why == "":
-			l.accepted, l.ports = &login, maps.Clone(p.Annotations)
+			l.accepted = &login
+			l.ports = maps.Clone(p.Annotations)
 		case why == ask.NotRun, strings.HasPrefix(why, ask.NotListening), connection.TimedOut(why), facts.HasTooManyClients(why):
-		case n.doubtTransport(asker{a.Name, collector}, p.UID, login.Encrypts(), why):
+			// The failure has nothing to do with the login.
+		case n.doubtTransport(collectorKey{a.Name, collector}, p.UID, login.Encrypts(), why):
 			again = true
-		case l.other != l.current && now.Sub(l.turned) >= turnEvery:
-			l.onOther, l.turned, again = !l.onOther, now, true
+		case l.other != l.current && now.Sub(l.switched) >= switchLoginEvery:
+			l.onOther = !l.onOther
+			l.switched = now
+			again = true
 		}
 	}
 	return again
 }
 
-// provenPort is the port on which the pod has last answered, if a Policy gave it; else empty.
+// provenPort returns the port on which the pod last answered, if its annotation had one; else "".
 func (n *namespace) provenPort(p *facts.Pod, key string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -30,76 +30,83 @@ import (
 // maxOutside is how many members without a pod are named.
 const maxOutside = 32
 
-// Members get so long for an answer that people read. The operator waits 10 s for Members, and 4.5 s for Report.
+// How long members may take to answer a check whose result users read.
 const (
-	patience       = 4 * time.Second
+	// patience is for Members, for which the operator waits 10 s.
+	patience = 4 * time.Second
+	// reportPatience is for Report, for which the operator waits 4.5 s, and for Record.
 	reportPatience = 2 * time.Second
 )
 
-// ofRequest is how the collectors http and prometheus begin a problem.
-var ofRequest = regexp.MustCompile(`(?:GET|POST) https?://\S+: `)
+// requestPrefix matches how the collectors http and prometheus begin a problem.
+var requestPrefix = regexp.MustCompile(`(?:GET|POST) https?://\S+: `)
 
-// aboutTLS finds a refused certificate, and the ways in which a server with TLS ends a plain connection.
+// aboutTLS matches a refused certificate, and the errors with which a server with TLS ends a plain connection.
 var aboutTLS = regexp.MustCompile(`(?i)x509|tls|ssl|certificate|https|EOF|connection reset|malformed HTTP`)
 
-// Members asks an application's members on connections of its own. Given a pod's spec, it only names the Secrets that it would read.
+// Members queries an application's members on connections of its own, and returns which of them are visible. Given a pod's spec, it only
+// returns the Secrets that it would read.
 func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSpec []byte) (*acmv1.GetMembersResponse, error) {
 	out := &acmv1.GetMembersResponse{}
-	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
-	if fault != nil { // not an empty answer: the operator would take the grants back while a Policy loads
+	bound, fault := r.policyWithoutFloor(r.Resolve(a.Namespace, a.Policy))
+	if fault != nil { // not an empty answer: the operator would revoke the access to Secrets while a Policy loads
 		return nil, fault
 	}
-	if !slices.ContainsFunc(sorted(bound.Manifest().Collectors), bundle.AsksMembers) {
+	if !slices.ContainsFunc(sortedKeys(bound.Manifest().Collectors), bundle.AsksMembers) {
 		return out, nil
 	}
 	c, _ := bound.Team.(access)
-	c.registry, out.Asks = r, true
-	named, _ := c.named(ctx, a) //nolint:errcheck // each member's problem has it
+	c.registry = r
+	out.Asks = true
+	named, _ := c.namedCredentials(ctx, a) //nolint:errcheck // each member's problem has it
 	if podSpec != nil {
 		spec := &corev1.PodSpec{}
 		if err := json.Unmarshal(podSpec, spec); err != nil {
 			return nil, fmt.Errorf("pod_spec: want a PodSpec as JSON: %w", err)
 		}
-		out.Secrets = sortedNames(connection.Secrets(c.wanted(named, c.hints.Find(spec))), c.announcedCAs(named, spec))
+		out.Secrets = sortedNames(connection.Secrets(c.usableCandidates(named, c.hints.Find(spec))), c.announcedCAs(named, spec))
 		return out, nil
 	}
 	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
 	defer end()
 	pods := r.podsOf(a, c)
-	found := c.find(ctx, a, named, pods)
+	found := c.findPodCredentials(ctx, a, named, pods)
 	if c.spec != nil && c.spec.SecretRef != nil && named.Given.Items["password"] != "" {
 		found.password = connection.Value{Secret: c.spec.SecretRef.Name, Key: cmp.Or(c.spec.SecretRef.Keys["password"], "password")}
 		found.from = fmt.Sprintf("key %s of Secret %s", found.password.Key, found.password.Secret)
 	}
 	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
-	c.addEncryption(ctx, a, sorted(bound.Manifest().Collectors), named, pods, &found) // the collectors may just have met TLS
+	c.addEncryption(ctx, a, sortedKeys(bound.Manifest().Collectors), named, pods, &found) // the collectors may just have met TLS
 	out.Secrets = found.secrets
 	out.Forbidden = apierrors.IsForbidden(found.problem)
 	sets := map[string]string{}
 	for _, p := range seen.Pods().All() {
 		sets[p.Set] = a.Name
 	}
-	members := excuseSlow(sights(seen, sets), bound.Manifest(), patience)
+	members := excuseSlow(memberSights(seen, sets), bound.Manifest(), patience)
 	out.Members = slices.DeleteFunc(members, func(m *acmv1.MemberSight) bool { return !seen.Pods().Get(m.GetPod()).Serves() })
-	slices.SortFunc(out.Members, tellingFirst)
+	slices.SortFunc(out.Members, compareByProblemKind)
 	if at := slices.IndexFunc(out.Members, func(m *acmv1.MemberSight) bool { return m.GetProblem() != "" }); at >= 0 {
 		first := out.Members[at]
 		pod := seen.Pods().Get(first.GetPod())
 		found.mesh = r.refusingMesh(ctx, a.Namespace, first.GetPod(), pod, first.GetProblem())
-		advice, connectionHelps := c.advice(a, found, pod, first)
-		out.Advice, out.ConnectionHelps = acmv1.CutBundleError(advice), connectionHelps
+		advice, connectionHelps := c.adviceFor(a, found, pod, first)
+		out.Advice = acmv1.CutBundleError(advice)
+		out.ConnectionHelps = connectionHelps
 		if first.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN {
-			out.RefusedSecret, out.RefusedKey = found.password.Secret, found.password.Key
+			out.RefusedSecret = found.password.Secret
+			out.RefusedKey = found.password.Key
 		}
 	}
-	out.Outside = outside(seen)
-	out.Unseen, out.DataAtRisk = judge.NoMemberSeen(bound.Manifest(), seen), decision.DataAtRisk(seen)
+	out.Outside = membersWithoutPod(seen)
+	out.Unseen = judge.NoMemberSeen(bound.Manifest(), seen)
+	out.DataAtRisk = decision.DataAtRisk(seen)
 	return out, nil
 }
 
 // addEncryption adds the Secrets in which the ACM looks for the CA of members that speak TLS.
-func (c access) addEncryption(ctx context.Context, a decision.ApplicationRef, collectors []string, named credentials.Folder, pods *facts.Table[facts.Pod], found *finding) {
-	if found.stranger {
+func (c access) addEncryption(ctx context.Context, a decision.ApplicationRef, collectors []string, named credentials.Folder, pods *facts.Table[facts.Pod], found *podCredentials) {
+	if found.hasUnownedPod {
 		return
 	}
 	for _, collector := range collectors {
@@ -119,9 +126,9 @@ func sortedNames(lists ...[]string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
-// Record makes the requests of an application's collectors once, and gives the answers as JSON.
+// Record makes the requests of an application's collectors once, and returns the responses as JSON.
 func (r *Registry) Record(ctx context.Context, a decision.ApplicationRef) ([]byte, error) {
-	bound, fault := r.own(r.Resolve(a.Namespace, a.Policy))
+	bound, fault := r.policyWithoutFloor(r.Resolve(a.Namespace, a.Policy))
 	if fault != nil {
 		return nil, fault
 	}
@@ -134,7 +141,7 @@ func (r *Registry) Record(ctx context.Context, a decision.ApplicationRef) ([]byt
 	return json.Marshal(recorded)
 }
 
-// kindOf reads a collector's words for a member that gave no answer.
+// kindOf classifies a collector's text for a member that did not answer.
 func kindOf(problem string) acmv1.ProblemKind {
 	switch {
 	case problem == "":
@@ -147,24 +154,26 @@ func kindOf(problem string) acmv1.ProblemKind {
 	return acmv1.ProblemKind_PROBLEM_KIND_OTHER
 }
 
-// tellingFirst orders members by how much their problems tell. The operator shows the first.
-func tellingFirst(a, b *acmv1.MemberSight) int {
+// compareByProblemKind orders members by the kind of their problems, the most informative first, and then by name. The operator
+// shows the first.
+func compareByProblemKind(a, b *acmv1.MemberSight) int {
 	order := []acmv1.ProblemKind{
 		acmv1.ProblemKind_PROBLEM_KIND_LOGIN, acmv1.ProblemKind_PROBLEM_KIND_OTHER, acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT, acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED,
 	}
 	return cmp.Or(slices.Index(order, a.GetKind())-slices.Index(order, b.GetKind()), strings.Compare(a.GetPod(), b.GetPod()))
 }
 
-// advice says what to write, by the kind of the problem, and whether that is a Policy's connection.
-func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m *acmv1.MemberSight) (text string, connectionHelps bool) {
+// adviceFor returns what to do about a member's problem, and whether a Policy's connection can solve it.
+func (c access) adviceFor(a decision.ApplicationRef, found podCredentials, p *facts.Pod, m *acmv1.MemberSight) (text string, connectionHelps bool) {
 	write := "apply a Policy with extends: " + a.Policy + ", name it in the label, and give it"
 	if c.limited {
 		write = "give Policy " + a.Policy
 	}
-	switch problem := m.GetProblem(); {
+	problem := m.GetProblem()
+	switch {
 	case strings.Contains(problem, ask.NotListening):
 		return fmt.Sprintf("if the port is another one, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
-			c.portKey(), cmp.Or(strings.Join(sorted(p.Ports), ", "), "not named")), true
+			c.examplePortKey(), cmp.Or(strings.Join(sortedKeys(p.Ports), ", "), "not named")), true
 	case problem == noHealthyMember:
 		return "if the database works, the policy's mapping does not fit its answers; else read the pods' logs", false
 	case facts.HasTooManyClients(problem):
@@ -181,18 +190,18 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m
 		return found.mesh.Advice(), false
 	case found.problem != nil:
 		return found.problem.Error(), false
-	case found.encryption.pods[p.UID] && aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
-		return found.encryption.advice(write), true
-	case aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
+	case found.encryption.pods[p.UID] && aboutTLS.MatchString(requestPrefix.ReplaceAllString(problem, "")):
+		return found.encryption.untrustedAdvice(write), true
+	case aboutTLS.MatchString(requestPrefix.ReplaceAllString(problem, "")):
 		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}", true
-	case ofRequest.MatchString(problem) && !strings.Contains(problem, "answers 403"):
+	case requestPrefix.MatchString(problem) && !strings.Contains(problem, "answers 403"):
 		return "check the collector's port, path and mapping against that answer; kubectl assent record prints it", false
 	}
 	return c.loginAdvice(a, found, write), true
 }
 
-// loginAdvice says where the login is from, and how to give another.
-func (c access) loginAdvice(a decision.ApplicationRef, found finding, write string) string {
+// loginAdvice returns where the login comes from, and how to set another.
+func (c access) loginAdvice(a decision.ApplicationRef, found podCredentials, write string) string {
 	tried := "no password is found in the pod's spec"
 	switch {
 	case c.spec != nil && c.spec.SecretRef != nil && found.from != "":
@@ -207,18 +216,21 @@ func (c access) loginAdvice(a decision.ApplicationRef, found finding, write stri
 	return fmt.Sprintf("%s; for a login of your choice, %s connection: {username: USER, secretRef: {name: SECRET, keys: {password: KEY}}}", tried, write)
 }
 
-func (c access) portKey() string {
+// examplePortKey returns a key of connection.ports for advice.
+func (c access) examplePortKey() string {
 	if c.hints == nil || len(c.hints.Ports) == 0 {
 		return "KEY"
 	}
-	return sorted(c.hints.Ports)[0]
+	return sortedKeys(c.hints.Ports)[0]
 }
 
-// outside are the members that are up, and that no pod of the application runs.
-func outside(seen *facts.Snapshot) (names []string) {
+// membersWithoutPod returns the names of the members that are not known to be down, and that no pod of the application runs.
+func membersWithoutPod(seen *facts.Snapshot) (names []string) {
 	members := maps.Collect(seen.Members().All())
-	for _, name := range sorted(members) {
-		if m := members[name]; seen.Pods().Get(name) == nil && (m.Healthy == nil || *m.Healthy) && len(names) < maxOutside {
+	for _, name := range sortedKeys(members) {
+		m := members[name]
+		mayBeUp := m.Healthy == nil || *m.Healthy
+		if seen.Pods().Get(name) == nil && mayBeUp && len(names) < maxOutside {
 			names = append(names, acmv1.CutText(name, maxSightMessage))
 		}
 	}

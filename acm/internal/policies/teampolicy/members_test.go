@@ -17,11 +17,11 @@ import (
 )
 
 func TestAdvice(t *testing.T) {
-	a, found := decision.ApplicationRef{Policy: "orders"}, finding{from: "key root of Secret db"}
+	a, found := decision.ApplicationRef{Policy: "orders"}, podCredentials{from: "key root of Secret db"}
 	ofPod := access{registry: &Registry{}}
 	ofPolicy := access{limited: true, spec: &v1alpha1.PolicyConnection{SecretRef: &v1alpha1.SecretKeys{NameReference: v1alpha1.NameReference{Name: "own"}}}}
-	advice := func(c access, found finding, problem string) string {
-		text, _ := c.advice(a, found, &facts.Pod{}, &acmv1.MemberSight{Problem: problem, Kind: kindOf(problem)})
+	advice := func(c access, found podCredentials, problem string) string {
+		text, _ := c.adviceFor(a, found, &facts.Pod{}, &acmv1.MemberSight{Problem: problem, Kind: kindOf(problem)})
 		return text
 	}
 	t.Run("a refused login names its Secret", func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestARefusedLoginIsToldFirstAndATimeOutLast(t *testing.T) {
 	}
 	got := slices.Clone(want)
 	slices.Reverse(got)
-	slices.SortFunc(got, tellingFirst)
+	slices.SortFunc(got, compareByProblemKind)
 	require.Equal(t, want, got)
 }
 
@@ -80,7 +80,7 @@ func TestNoMemberIsVisibleWhileNoneOfSeveralIsHealthy(t *testing.T) {
 		}
 		report := facts.Report{Collector: "http", OK: true, AsOf: 1, Facts: &facts.Facts{Members: members}}
 		seen := facts.NewStore(nil).Apply(facts.Changes{Pods: pods, Reports: []facts.Report{report}})
-		for _, m := range sights(seen, map[string]string{"db": "db"}) {
+		for _, m := range memberSights(seen, map[string]string{"db": "db"}) {
 			all = append(all, m.GetProblem())
 		}
 		return all

@@ -19,7 +19,7 @@ import (
 )
 
 func TestMeshAdvice(t *testing.T) {
-	text, connectionHelps := access{}.advice(decision.ApplicationRef{}, finding{mesh: connection.Istio}, &facts.Pod{}, &acmv1.MemberSight{Problem: "EOF"})
+	text, connectionHelps := access{}.adviceFor(decision.ApplicationRef{}, podCredentials{mesh: connection.Istio}, &facts.Pod{}, &acmv1.MemberSight{Problem: "EOF"})
 	require.Equal(t, connection.Istio.Advice(), text)
 	require.False(t, connectionHelps)
 }

@@ -18,22 +18,22 @@ import (
 	"assent.dev/assent/operator/api/connection"
 )
 
-// maxSpecs is how many revisions of an application's sets are looked at for a login.
+// maxSpecs is how many revisions of an application's sets are searched for a login.
 const maxSpecs = 8
 
-// finding is what the specs of an application's pods give.
-type finding struct {
-	// items are the first of all pods. byRevision has those for the pods of one set and revision.
+// podCredentials are the logins and certificates that the specs of an application's pods name.
+type podCredentials struct {
+	// items are the first that any pod names. byRevision has those for the pods of one set and revision.
 	items      map[string]string
 	byRevision map[[2]string]map[string]string
-	// secrets are those that were tried, and from says where the password is.
+	// secrets are those that were tried. from describes where the password is.
 	secrets []string
 	from    string
-	// password is its place, if that is a Secret.
+	// password is the password's place, if that is a Secret.
 	password connection.Value
-	// stranger: a pod that no workload of the application owns keeps all from getting a login.
-	stranger bool
-	// problem is why something that a pod names cannot be had.
+	// hasUnownedPod is true if a pod has the application's labels, and no workload of the application owns it. Then no pod gets a login.
+	hasUnownedPod bool
+	// problem is why something that a pod names cannot be read.
 	problem error
 	// mesh may be refusing the ACM. Only Members looks for one.
 	mesh connection.Mesh
@@ -41,14 +41,15 @@ type finding struct {
 	encryption encryption
 }
 
-// readsPodSecrets is false if the platform team has turned that off, or mounts the application's credentials itself.
+// readsPodSecrets reports whether the ACM may read the Secrets that pods name. It may not if the platform team has turned that off, or
+// mounts the application's credentials itself.
 func (c access) readsPodSecrets(named credentials.Folder) bool {
 	_, err := os.Stat(named.Dir)
 	return err != nil && c.registry.o.PodSecrets
 }
 
-// wanted says which of a pod's candidates count. What a Policy or --secrets gives comes first.
-func (c access) wanted(named credentials.Folder, all []connection.Candidate) []connection.Candidate {
+// usableCandidates returns those of a pod's candidates that are used. What a Policy or --secrets names takes precedence.
+func (c access) usableCandidates(named credentials.Folder, all []connection.Candidate) []connection.Candidate {
 	if !c.readsPodSecrets(named) {
 		return nil
 	}
@@ -60,50 +61,55 @@ func (c access) wanted(named credentials.Folder, all []connection.Candidate) []c
 	})
 }
 
-// find reads the first login and the first certificates that can be had. The collectors go on without what cannot: the members may
-// want nothing, and else say so.
-func (c access) find(ctx context.Context, a decision.ApplicationRef, named credentials.Folder, pods *facts.Table[facts.Pod]) finding {
-	f := finding{items: map[string]string{}}
+// findPodCredentials reads the first login and the first certificates that the pods name and that can be read. The collectors go on
+// without the others: the members may need none, and otherwise their errors show it.
+func (c access) findPodCredentials(ctx context.Context, a decision.ApplicationRef, named credentials.Folder, pods *facts.Table[facts.Pod]) podCredentials {
+	f := podCredentials{items: map[string]string{}}
 	if c.hints == nil || !c.registry.o.PodSecrets {
 		return f
 	}
-	n := c.registry.namespace(a.Namespace)
-	specs, candidates := n.candidates(ctx, c.hints, pods), []connection.Candidate(nil)
+	n := c.registry.namespaceOf(a.Namespace)
+	specs := n.readPodSpecs(ctx, c.hints, pods)
+	candidates := []connection.Candidate(nil)
 	for i := range specs {
-		specs[i].candidates = c.wanted(named, specs[i].candidates)
+		specs[i].candidates = c.usableCandidates(named, specs[i].candidates)
 		candidates = append(candidates, specs[i].candidates...)
 	}
 	f.secrets = connection.Secrets(candidates)
 	for name, p := range pods.All() {
 		if len(candidates) > 0 && !p.Owned && p.IP != "" && p.Unasked == "" {
 			f.problem = fmt.Errorf("pod %s has the application's labels, and workload %s does not own it, so no pod gets the password", name, p.Set)
-			f.stranger = true
+			f.hasUnownedPod = true
 			return f
 		}
 	}
-	f.take(ctx, n, candidates)
+	f.readFirstCandidates(ctx, n, candidates)
 	f.byRevision = map[[2]string]map[string]string{}
 	for _, spec := range specs {
-		own := finding{items: map[string]string{}}
-		own.take(ctx, n, ofRevision(spec, specs))
+		own := podCredentials{items: map[string]string{}}
+		own.readFirstCandidates(ctx, n, candidatesForRevision(spec, specs))
 		f.byRevision[spec.revision] = own.items
 	}
 	return f
 }
 
-func (f *finding) take(ctx context.Context, n *namespace, candidates []connection.Candidate) {
+// readFirstCandidates reads, for each main item, the first candidate that has a value.
+func (f *podCredentials) readFirstCandidates(ctx context.Context, n *namespace, candidates []connection.Candidate) {
 	for _, one := range candidates {
 		if f.items[one.Main] != "" {
 			continue
 		}
 		items, err := n.itemsOf(ctx, one)
-		if f.problem = cmp.Or(f.problem, err); err != nil || items[one.Main] == "" {
+		f.problem = cmp.Or(f.problem, err)
+		if err != nil || items[one.Main] == "" {
 			continue
 		}
-		if maps.Copy(f.items, items); one.Main == "password" {
+		maps.Copy(f.items, items)
+		if one.Main == "password" {
 			f.from = "the pod's spec"
 			if v := one.Items[one.Main]; v.Secret != "" {
-				f.from, f.password = fmt.Sprintf("key %s of Secret %s", v.Key, v.Secret), v
+				f.from = fmt.Sprintf("key %s of Secret %s", v.Key, v.Secret)
+				f.password = v
 			}
 		}
 	}
@@ -118,9 +124,9 @@ type podSpec struct {
 
 func revisionOf(p *facts.Pod) [2]string { return [2]string{p.Set, p.Revision} }
 
-// ofRevision are a spec's own candidates, and then those of other sets: Sentinels or arbiters may name no password. What another
-// revision of its own set has is left out, since a rollout turns that on or off.
-func ofRevision(spec podSpec, all []podSpec) []connection.Candidate {
+// candidatesForRevision returns a spec's own candidates, and then those of other sets: Sentinels or arbiters may name no password. It
+// leaves out an item that only another revision of its own set has, since a rollout is turning that on or off.
+func candidatesForRevision(spec podSpec, all []podSpec) []connection.Candidate {
 	changing := map[string]bool{}
 	var others []connection.Candidate
 	for _, other := range all {
@@ -132,16 +138,20 @@ func ofRevision(spec podSpec, all []podSpec) []connection.Candidate {
 			}
 		}
 	}
-	return slices.Concat(spec.candidates, slices.DeleteFunc(others, func(one connection.Candidate) bool {
-		return changing[one.Main] && !slices.ContainsFunc(spec.candidates, func(own connection.Candidate) bool { return own.Main == one.Main })
-	}))
+	onlyInOtherRevision := func(one connection.Candidate) bool {
+		isSameItem := func(own connection.Candidate) bool { return own.Main == one.Main }
+		return changing[one.Main] && !slices.ContainsFunc(spec.candidates, isSameItem)
+	}
+	return slices.Concat(spec.candidates, slices.DeleteFunc(others, onlyInOtherRevision))
 }
 
-// candidates are those of one pod of each revision. The cache of pods has no variables and volumes: they would be most of its size.
-func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pods *facts.Table[facts.Pod]) (all []podSpec) {
-	rows, seen := maps.Collect(pods.All()), map[[2]string]bool{}
+// readPodSpecs reads the spec of one pod of each revision from the API server. The cache of pods has no variables and volumes: they would
+// be most of its size.
+func (n *namespace) readPodSpecs(ctx context.Context, hints *connection.Hints, pods *facts.Table[facts.Pod]) (all []podSpec) {
+	rows := maps.Collect(pods.All())
+	seen := map[[2]string]bool{}
 	tries := 2 * maxSpecs
-	for _, name := range sorted(rows) {
+	for _, name := range sortedKeys(rows) {
 		p := rows[name]
 		revision := revisionOf(p)
 		if !p.Owned || seen[revision] || len(seen) == maxSpecs || tries == 0 {
@@ -149,7 +159,7 @@ func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pod
 		}
 		tries--
 		// A pod's variables and volumes never change.
-		found, err := read(ctx, n, fmt.Sprintf("pod %s %p", p.UID, hints), sweepEvery, func(ctx context.Context) (podSpec, error) {
+		found, err := readCached(ctx, n, fmt.Sprintf("pod %s %p", p.UID, hints), sweepEvery, func(ctx context.Context) (podSpec, error) {
 			pod, err := n.registry.o.Client.CoreV1().Pods(n.name).Get(ctx, name, metav1.GetOptions{ResourceVersion: "0"})
 			if err != nil {
 				return podSpec{}, err
@@ -165,14 +175,16 @@ func (n *namespace) candidates(ctx context.Context, hints *connection.Hints, pod
 	return all
 }
 
+// itemsOf returns the values of a candidate's items, from their Secrets or from the pod's spec.
 func (n *namespace) itemsOf(ctx context.Context, one connection.Candidate) (map[string]string, error) {
 	items := map[string]string{}
 	for item, v := range one.Items {
-		text, err := n.key(ctx, v)
+		text, err := n.readSecretKey(ctx, v)
 		if err != nil {
 			return nil, err
 		}
-		if text = cmp.Or(text, v.Text); one.List {
+		text = cmp.Or(text, v.Text)
+		if one.List {
 			text, _, _ = strings.Cut(text, ",")
 		}
 		items[item] = text
@@ -180,12 +192,13 @@ func (n *namespace) itemsOf(ctx context.Context, one connection.Candidate) (map[
 	return items, nil
 }
 
-// key is empty if the Secret lacks it. No other key is kept, and no error has a value.
-func (n *namespace) key(ctx context.Context, v connection.Value) (string, error) {
+// readSecretKey returns the value of one key of a Secret, or "" if the Secret lacks it. No other key is cached, and no error contains a
+// value.
+func (n *namespace) readSecretKey(ctx context.Context, v connection.Value) (string, error) {
 	if v.Secret == "" {
 		return "", nil
 	}
-	return read(ctx, n, fmt.Sprintf("key %q %q", v.Secret, v.Key), readFresh, func(ctx context.Context) (string, error) {
+	return readCached(ctx, n, fmt.Sprintf("key %q %q", v.Secret, v.Key), readFresh, func(ctx context.Context) (string, error) {
 		secret, err := n.registry.o.Client.CoreV1().Secrets(n.name).Get(ctx, v.Secret, metav1.GetOptions{ResourceVersion: "0"})
 		switch {
 		case apierrors.IsForbidden(err):
@@ -193,7 +206,7 @@ func (n *namespace) key(ctx context.Context, v connection.Value) (string, error)
 		case err != nil:
 			return "", err
 		case len(secret.Data[v.Key]) > maxItemBytes:
-			return "", mistake("", "key %s of Secret %s is larger than %d KiB", v.Key, v.Secret, maxItemBytes>>10)
+			return "", problemIn("", "key %s of Secret %s is larger than %d KiB", v.Key, v.Secret, maxItemBytes>>10)
 		}
 		return string(secret.Data[v.Key]), nil
 	})

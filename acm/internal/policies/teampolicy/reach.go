@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// maxBehind is how many pods of a headless Service are looked at.
+// maxBehind is how many pods of a headless Service are listed.
 const maxBehind = 64
 
 // Reach lists what the Policies of all teams may reach beyond their namespaces: HOST:PORT, or *.DOMAIN:PORT.
@@ -25,27 +25,29 @@ type Reach []string
 func (r Reach) Check() error {
 	for _, entry := range r {
 		host, port, err := net.SplitHostPort(entry)
-		if _, notPort := strconv.ParseUint(port, 10, 16); err != nil || notPort != nil ||
-			net.ParseIP(host) == nil && len(content.IsDNS1123Subdomain(strings.TrimPrefix(host, "*."))) > 0 {
+		_, portErr := strconv.ParseUint(port, 10, 16)
+		validHost := net.ParseIP(host) != nil || len(content.IsDNS1123Subdomain(strings.TrimPrefix(host, "*."))) == 0
+		if err != nil || portErr != nil || !validHost {
 			return fmt.Errorf("%q: want HOST:PORT in lower case, such as prometheus.monitoring.svc:9090 or *.example.com:443", entry)
 		}
 	}
 	return nil
 }
 
-// listed says whether an address is on the platform's list, and not plainly of the namespace.
-func (n *namespace) listed(address string) bool {
+// isInReachList reports whether an address is on the platform's list. The full name of a Service of the namespace never is.
+func (n *namespace) isInReachList(address string) bool {
 	address = strings.ToLower(address)
 	if _, _, own := n.serviceOf(address); own && strings.Contains(address, "."+n.name+".svc") {
 		return false
 	}
 	return slices.ContainsFunc(n.registry.o.Reach, func(entry string) bool {
 		domain, wildcard := strings.CutPrefix(entry, "*")
-		return address == entry || wildcard && strings.HasSuffix(address, domain)
+		return address == entry || (wildcard && strings.HasSuffix(address, domain))
 	})
 }
 
-// serviceOf reads SERVICE, SERVICE.NAMESPACE, and [POD.]SERVICE.NAMESPACE.svc with any cluster domain (Kubernetes, "DNS for Services and Pods").
+// serviceOf parses SERVICE, SERVICE.NAMESPACE, and [POD.]SERVICE.NAMESPACE.svc with any cluster domain (Kubernetes, "DNS for Services and
+// Pods"). own is true if the address names a Service of the namespace.
 func (n *namespace) serviceOf(address string) (pod, service string, own bool) {
 	host, _, err := net.SplitHostPort(strings.ToLower(address))
 	parts := strings.Split(host, ".")
@@ -53,27 +55,29 @@ func (n *namespace) serviceOf(address string) (pod, service string, own bool) {
 	case len(parts) == 1, parts[1] == n.name && (len(parts) == 2 || parts[2] == "svc"):
 		service = parts[0]
 	case len(parts) > 3 && parts[2] == n.name && parts[3] == "svc":
-		pod, service = parts[0], parts[1]
+		pod = parts[0]
+		service = parts[1]
 	}
 	return pod, service, err == nil && len(content.IsDNS1123Label(service)) == 0
 }
 
-// reachable refuses what no lookup could allow.
-func (n *namespace) reachable(address string) error {
-	if _, _, own := n.serviceOf(address); own || n.listed(address) {
+// checkReachable returns an error unless the address names a Service of the namespace, or is on the platform's list. It makes no lookup.
+func (n *namespace) checkReachable(address string) error {
+	if _, _, own := n.serviceOf(address); own || n.isInReachList(address) {
 		return nil
 	}
 	return fmt.Errorf("%.300s is out of reach: a Policy reaches its own pods, Services such as NAME.%s.svc, and what the platform team lists in --reach (%s)",
 		address, n.name, cmp.Or(strings.Join(n.registry.o.Reach, ", "), "nothing"))
 }
 
-// route asks the API server for a Service's address, and not DNS: a team's ExternalName could point anywhere.
-func (n *namespace) route(ctx context.Context, address string) (string, error) {
-	if err := n.reachable(address); err != nil || n.listed(address) {
+// resolveAddress returns the address to dial. For a Service it reads the IP address from the API server, and not from DNS: a team's
+// ExternalName could point anywhere.
+func (n *namespace) resolveAddress(ctx context.Context, address string) (string, error) {
+	if err := n.checkReachable(address); err != nil || n.isInReachList(address) {
 		return address, err
 	}
 	pod, name, _ := n.serviceOf(address)
-	found, err := read(ctx, n, "service "+name, readFresh, func(ctx context.Context) (map[string]string, error) { return n.addressesOf(ctx, name) })
+	found, err := readCached(ctx, n, "service "+name, readFresh, func(ctx context.Context) (map[string]string, error) { return n.addressesOf(ctx, name) })
 	if err != nil {
 		return "", err
 	}
@@ -91,7 +95,8 @@ func (n *namespace) checkNotShared(address string) error {
 	return nil
 }
 
-// addressesOf gives the IP address of a Service under "", and those of a headless one's pods by name.
+// addressesOf returns the IP address of a Service under "", and those of a headless Service's pods by name. For a headless Service, ""
+// has a Ready pod if there is one.
 func (n *namespace) addressesOf(ctx context.Context, name string) (map[string]string, error) {
 	core := n.registry.o.Client.CoreV1()
 	service, err := core.Services(n.name).Get(ctx, name, metav1.GetOptions{ResourceVersion: "0"})
@@ -99,7 +104,7 @@ func (n *namespace) addressesOf(ctx context.Context, name string) (map[string]st
 	case err != nil:
 		return nil, err
 	case service.Spec.Type == corev1.ServiceTypeExternalName || len(service.Spec.Selector) == 0:
-		return nil, mistake("", "Service %s selects no pods, so it may lead out of the namespace; the platform team can list its target in --reach", name)
+		return nil, problemIn("", "Service %s selects no pods, so it may lead out of the namespace; the platform team can list its target in --reach", name)
 	case service.Spec.ClusterIP != corev1.ClusterIPNone:
 		return map[string]string{"": service.Spec.ClusterIP}, nil
 	}
@@ -113,11 +118,14 @@ func (n *namespace) addressesOf(ctx context.Context, name string) (map[string]st
 	for i := range slices.Backward(pods.Items) {
 		p := &pods.Items[i]
 		found[cmp.Or(p.Spec.Hostname, p.Name)] = p.Status.PodIP
-		if found[""] == "" || p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-		}) {
+		if found[""] == "" || isReadyAndNotTerminating(p) {
 			found[""] = p.Status.PodIP
 		}
 	}
 	return found, nil
+}
+
+func isReadyAndNotTerminating(p *corev1.Pod) bool {
+	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
+	return p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, isReady)
 }

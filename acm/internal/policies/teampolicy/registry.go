@@ -24,8 +24,9 @@ import (
 	"assent.dev/assent/proto/quota"
 )
 
-// Pods are those of the applications.
+// Pods looks up the pods of the applications.
 type Pods interface {
+	// Owns reports whether a pod of the application has this IP address.
 	Owns(namespace, application, ip string) bool
 	// Shared reports whether several pods have this IP address.
 	Shared(ip string) bool
@@ -37,13 +38,14 @@ type Options struct {
 	// Bundles are those of the cluster, and Floor names one of them.
 	Bundles *bundle.Manager
 	Floor   string
-	// Gate loads thresholds, and Budget bounds one evaluation of a team's rules.
-	Gate   bundle.Gate
+	// Gate loads the Policies that only set thresholds.
+	Gate bundle.Gate
+	// Budget bounds the CPU time of one evaluation of a team's rules.
 	Budget time.Duration
 	Reach  Reach
 	// Secrets is the directory of --secrets.
 	Secrets string
-	// PodSecrets: logins and certificates are looked for in the specs of pods.
+	// PodSecrets allows the ACM to search the specs of pods for logins and certificates.
 	PodSecrets bool
 	// Actions are those that come with the ACM, by collector.
 	Actions map[string]agent.Act
@@ -53,11 +55,11 @@ type Options struct {
 	Kinds   map[string]collectorapi.Kind
 	Clock   clock.Clock
 	Log     logr.Logger
-	// Changed is called after a Policy has come, changed or gone.
+	// Changed is called after a Policy was created, changed or deleted.
 	Changed func(namespace, name string)
 }
 
-// Registry knows what decides under each name: Policies, and the bundles of the cluster. Safe for concurrent use.
+// Registry maps each name to the policy that decides under it: a Policy, or a bundle of the cluster. Safe for concurrent use.
 type Registry struct {
 	o       Options
 	synced  chan struct{}
@@ -72,11 +74,11 @@ type Registry struct {
 	namespaces map[string]*namespace
 }
 
-// state is what decides for one Policy. It is replaced, never changed.
+// state is what is in force for one Policy. It is replaced, never changed.
 type state struct {
-	// object has the mode, the connection and the actions, which wait for no rules.
+	// object has the mode, the connection and the actions, which take effect without waiting for the rules.
 	object *v1alpha1.Policy
-	// connection stays the same pointer while the object's says the same.
+	// connection stays the same pointer while the object's connection stays equal.
 	connection *v1alpha1.PolicyConnection
 	// tried is the generation whose rules were last tried; 0 before the first try has ended.
 	tried int64
@@ -86,7 +88,7 @@ type state struct {
 	problems bundle.Problems
 }
 
-// New makes a registry that knows no Policy until it runs.
+// New returns a registry that has no Policies until it runs.
 func New(o Options) *Registry {
 	return &Registry{o: o, synced: make(chan struct{}), downloads: make(chan struct{}, maxDownloads), namespaces: map[string]*namespace{}}
 }
@@ -100,12 +102,12 @@ func (r *Registry) stateOf(namespace, name string) *state {
 	return nil
 }
 
-func (r *Registry) byKey(key string) *state {
+func (r *Registry) stateOfKey(key string) *state {
 	namespace, name, _ := strings.Cut(key, "/")
 	return r.stateOf(namespace, name)
 }
 
-// Resolve gives the key of what a name means in a namespace.
+// Resolve returns the key for a policy name in a namespace: that of the namespace's Policy if there is one, else the name itself.
 func (r *Registry) Resolve(namespace, name string) string {
 	if r.stateOf(namespace, name) != nil {
 		return namespace + "/" + name
@@ -113,11 +115,11 @@ func (r *Registry) Resolve(namespace, name string) string {
 	return name
 }
 
-// Policy gives what decides under a key, above the floor.
+// Policy returns the policy that decides under a key, bound to the floor.
 func (r *Registry) Policy(key string) (contract.Policy, *decision.SystemError) {
-	bound, fault := r.own(key)
+	bound, fault := r.policyWithoutFloor(key)
 	if fault == nil && r.o.Floor != "" {
-		bound.Floor, fault = r.floor()
+		bound.Floor, fault = r.floorPolicy()
 	}
 	switch {
 	case fault != nil:
@@ -131,8 +133,10 @@ func (r *Registry) Policy(key string) (contract.Policy, *decision.SystemError) {
 // onlyPods is what is collected for a Policy that has no rules yet.
 var onlyPods = contract.Manifest{Collectors: map[string]contract.CollectorSpec{facts.Kubernetes: {MaxAge: bundle.KubernetesMaxAge}}}
 
-func (r *Registry) own(key string) (judge.Bound, *decision.SystemError) {
-	s := r.byKey(key)
+// policyWithoutFloor returns the Policy or the bundle of a key. In mode Observe, a Policy without valid rules gives a judge.Failing and
+// no fault.
+func (r *Registry) policyWithoutFloor(key string) (judge.Bound, *decision.SystemError) {
+	s := r.stateOfKey(key)
 	if s == nil {
 		policy, fault := r.o.Bundles.Policy(key)
 		bound := judge.Bound{Policy: policy}
@@ -148,7 +152,8 @@ func (r *Registry) own(key string) (judge.Bound, *decision.SystemError) {
 	fault := &decision.SystemError{Code: decision.CodeBundleInvalid}
 	switch {
 	case s.good != nil:
-		if fault = r.expired(s.good); fault == nil {
+		fault = r.checkBaseNotExpired(s.good)
+		if fault == nil {
 			bound.Policy = s.good.loaded.Policy
 			return bound, nil
 		}
@@ -165,8 +170,8 @@ func (r *Registry) own(key string) (judge.Bound, *decision.SystemError) {
 	return bound, nil
 }
 
-// expired makes --bundle-max-age hold for what extends a bundle too.
-func (r *Registry) expired(good *rules) *decision.SystemError {
+// checkBaseNotExpired returns the fault of the bundle that the rules extend, so that --bundle-max-age applies to a Policy too.
+func (r *Registry) checkBaseNotExpired(good *rules) *decision.SystemError {
 	if last, _ := r.o.Bundles.LastGood(good.spec.Extends); last == nil {
 		return nil
 	}
@@ -174,32 +179,39 @@ func (r *Registry) expired(good *rules) *decision.SystemError {
 	return fault
 }
 
-// floor fails closed. Its fault is never bundle.missing, which would tell the operator not to guard.
-func (r *Registry) floor() (contract.Policy, *decision.SystemError) {
+// floorPolicy returns the platform's floor. It fails closed: its fault is never bundle.missing, on which the operator would stop
+// guarding.
+func (r *Registry) floorPolicy() (contract.Policy, *decision.SystemError) {
 	floor, fault := r.o.Bundles.Policy(r.o.Floor)
-	why := "it declares collectors or groups, which are each team's own; a floor reads the operation, the time, pods and nodes"
 	if fault != nil {
-		why = fault.Message
-	} else if m := floor.Manifest(); len(m.Collectors) == 1 && len(m.Groups) == 0 {
-		return floor, nil
+		return nil, r.floorFault(fault.Message)
 	}
-	return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: fmt.Sprintf("the platform's floor (--floor=%s) cannot decide: %s", r.o.Floor, why)}
+	m := floor.Manifest()
+	collectsOnlyKubernetes := len(m.Collectors) == 1
+	if !collectsOnlyKubernetes || len(m.Groups) > 0 {
+		return nil, r.floorFault("it declares collectors or groups, which are each team's own; a floor reads the operation, the time, pods and nodes")
+	}
+	return floor, nil
 }
 
-// FloorProblem says why the floor holds every step; empty when it works, or when there is none.
+func (r *Registry) floorFault(why string) *decision.SystemError {
+	return &decision.SystemError{Code: decision.CodeBundleInvalid, Message: fmt.Sprintf("the platform's floor (--floor=%s) cannot decide: %s", r.o.Floor, why)}
+}
+
+// FloorProblem returns why the floor blocks every step, or "" if it works or there is none.
 func (r *Registry) FloorProblem() string {
 	if r.o.Floor == "" {
 		return ""
 	}
-	if _, fault := r.floor(); fault != nil {
+	if _, fault := r.floorPolicy(); fault != nil {
 		return fault.Message
 	}
 	return ""
 }
 
-// LastGood is as that of bundle.Manager, for any key.
+// LastGood is like bundle.Manager.LastGood, for any key.
 func (r *Registry) LastGood(key string) (*bundle.Loaded, bundle.Status) {
-	s := r.byKey(key)
+	s := r.stateOfKey(key)
 	if s == nil {
 		return r.o.Bundles.LastGood(key)
 	}
@@ -207,17 +219,19 @@ func (r *Registry) LastGood(key string) (*bundle.Loaded, bundle.Status) {
 	if s.good == nil {
 		return nil, status
 	}
-	status.Revision, status.Warnings, status.Tests = s.good.loaded.Policy.Revision(), s.good.warnings, s.good.loaded.Tests
+	status.Revision = s.good.loaded.Policy.Revision()
+	status.Warnings = s.good.warnings
+	status.Tests = s.good.loaded.Tests
 	return s.good.loaded, status
 }
 
-// StatusOf is as that of bundle.Manager, for any key.
+// StatusOf is like bundle.Manager.StatusOf, for any key.
 func (r *Registry) StatusOf(key string) (revision, problem string) {
 	_, status := r.LastGood(key)
 	return status.Revision, status.Problems.Error()
 }
 
-// Object is the newest of a Policy, or nil. The caller must not change it.
+// Object returns the newest version of a Policy, or nil. The caller must not change it.
 func (r *Registry) Object(namespace, name string) *v1alpha1.Policy {
 	if s := r.stateOf(namespace, name); s != nil {
 		return s.object
@@ -225,17 +239,17 @@ func (r *Registry) Object(namespace, name string) *v1alpha1.Policy {
 	return nil
 }
 
-// BundleChanged loads again what extends a bundle of the cluster.
+// BundleChanged reloads the Policies that extend a bundle of the cluster.
 func (r *Registry) BundleChanged(name string) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	for _, n := range r.namespaces {
 		for _, w := range n.policies {
 			if w.newest.Load().Spec.Extends == name {
-				w.wake()
+				w.reloadNow()
 			}
 		}
 	}
 }
 
-func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

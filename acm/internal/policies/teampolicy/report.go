@@ -24,31 +24,35 @@ import (
 
 const maxSightMessage = 400
 
-// ownPort is this end of a connection in Go's errors. It differs each time, and would rewrite a status for ever.
-var ownPort = regexp.MustCompile(`\S+:\d+->`)
+// localAddress matches this end of a connection in Go's errors. It differs each time, so a status with it would be rewritten for ever.
+var localAddress = regexp.MustCompile(`\S+:\d+->`)
 
-// steady gives the problems in words that are the same while the cause is.
-func steady(err error) bundle.Problems {
+// stableProblems returns the problems in err, with texts that stay the same as long as the cause does.
+func stableProblems(err error) bundle.Problems {
 	found := slices.Clone(bundle.ProblemsOf(err))
 	for i := range found {
-		found[i].Message = acmv1.CutBundleError(ownPort.ReplaceAllString(found[i].Message, ""))
+		found[i].Message = acmv1.CutBundleError(localAddress.ReplaceAllString(found[i].Message, ""))
 	}
 	return found
 }
 
-// Report says how a Policy stands. It asks the members on connections of its own, so it also proves the present credentials.
+// Report returns a Policy's status. It queries the members on connections of its own, so it also tests the current credentials.
 func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_ *acmv1.GetPolicyResponse, err error) {
-	out, s := &acmv1.GetPolicyResponse{Floor: r.o.Floor}, r.stateOf(asked.GetNamespace(), asked.GetName())
+	out := &acmv1.GetPolicyResponse{Floor: r.o.Floor}
+	s := r.stateOf(asked.GetNamespace(), asked.GetName())
 	if s == nil || s.tried == 0 {
 		return out, nil
 	}
-	out.Uid, out.Generation, out.Revision = string(s.object.UID), s.tried, s.good.revision()
+	out.Uid = string(s.object.UID)
+	out.Generation = s.tried
+	out.Revision = s.good.revisionOrEmpty()
 	out.Problem = acmv1.CutBundleError(cmp.Or(s.problems.Error(), r.FloorProblem()))
 	if s.good == nil {
 		return out, nil
 	}
 	out.OutdatedTests = acmv1.CutBundleError(s.good.outdatedTests())
-	if out.LastGood, out.LastGoodDigest, err = s.good.pack(); err != nil {
+	out.LastGood, out.LastGoodDigest, err = s.good.encodeStored()
+	if err != nil {
 		return nil, err
 	}
 	if out.LastGoodDigest == asked.GetStoredDigest() {
@@ -65,16 +69,18 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 			seen := collect.Once(ask.Patiently(ctx, reportPatience), r.o.Kinds, r.o.Clock, a, manifest, facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, name)})
 			mu.Lock()
 			defer mu.Unlock()
-			out.Members = append(out.Members, excuseSlow(sights(seen, asked.GetSets()), manifest, reportPatience)...)
+			out.Members = append(out.Members, excuseSlow(memberSights(seen, asked.GetSets()), manifest, reportPatience)...)
 		})
 	}
 	all.Wait()
 	return out, nil
 }
 
-func sights(seen *facts.Snapshot, sets map[string]string) (all []*acmv1.MemberSight) {
+// memberSights returns an entry for each pod of the sets, with why its member is not visible. A failing collector is the problem of every
+// member that has none of its own.
+func memberSights(seen *facts.Snapshot, sets map[string]string) (all []*acmv1.MemberSight) {
 	var failing string
-	for _, name := range sorted(seen.Collectors()) {
+	for _, name := range sortedKeys(seen.Collectors()) {
 		if well, why := seen.Collectors()[name].Status(); !well {
 			failing = cmp.Or(failing, "collector "+name+": "+strings.TrimPrefix(why, "nothing is known: "))
 		}
@@ -84,7 +90,7 @@ func sights(seen *facts.Snapshot, sets map[string]string) (all []*acmv1.MemberSi
 	}
 	for name, p := range seen.Pods().All() {
 		if sets[p.Set] != "" {
-			problem := ownPort.ReplaceAllString(cmp.Or(silence(seen.Members().Get(name)), failing), "")
+			problem := localAddress.ReplaceAllString(cmp.Or(whyNoAnswer(seen.Members().Get(name)), failing), "")
 			all = append(all, &acmv1.MemberSight{Set: p.Set, Pod: name, Problem: acmv1.CutText(problem, maxSightMessage), Kind: kindOf(problem)})
 		}
 	}
@@ -124,8 +130,8 @@ func noneIsHealthy(members *facts.Table[facts.Member]) bool {
 	return members.Len() > 1
 }
 
-// silence says why a member gave no answer. One that answers that it is unwell is visible.
-func silence(m *facts.Member) string {
+// whyNoAnswer returns why a member did not answer, or "". A member that answers that it is unhealthy has answered.
+func whyNoAnswer(m *facts.Member) string {
 	if m == nil {
 		return ""
 	}

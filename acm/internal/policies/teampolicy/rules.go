@@ -19,33 +19,35 @@ const (
 	// library, and counts libraryWeight for that.
 	maxWeight     = 1 << 20
 	libraryWeight = 60 << 10
-	// maxSettings bounds what the ACM itself works through.
+	// maxSettings bounds the settings, which the ACM processes outside a sandbox.
 	maxSettings = 32 << 10
 	// maxRecordings leaves room for kubectl apply, which keeps a copy of the Policy in at most 256 KiB of annotations.
 	maxRecordings = 128 << 10
 )
 
-// rules have passed the gate.
+// rules are a Policy's rules that have passed the gate.
 type rules struct {
 	spec v1alpha1.PolicyRules
-	// own is the team's whole bundle, or nil. Loaded decides.
+	// own is the team's whole bundle, or nil. loaded is the bundle that decides.
 	own, loaded *bundle.Loaded
 	warnings    []bundle.Problem
 	weight      int
 }
 
-func (r *rules) revision() string {
+// revisionOrEmpty returns the revision of the rules, or "" for nil.
+func (r *rules) revisionOrEmpty() string {
 	if r == nil {
 		return ""
 	}
 	return r.loaded.Policy.Revision()
 }
 
-func mistake(field, format string, args ...any) bundle.Problems {
+// problemIn returns one problem in a field of a Policy. isMistake is true for it.
+func problemIn(field, format string, args ...any) bundle.Problems {
 	return bundle.Problems{{File: field, Message: fmt.Sprintf(format, args...)}}
 }
 
-// ExtensionOf is what a Policy adds to its bundle. The size is 0 if it adds nothing.
+// ExtensionOf returns what a Policy adds to its bundle, and its size in bytes. The size is 0 if it adds nothing.
 func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, size int, _ error) {
 	raw := func(r *runtime.RawExtension) []byte {
 		if r == nil {
@@ -54,53 +56,57 @@ func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, si
 		return r.Raw
 	}
 	e = bundle.Extension{Name: name, Checks: raw(spec.Checks), Collectors: raw(spec.Collectors), Rego: spec.Rego, Tests: spec.Tests}
-	e.Groups, e.Overrides, e.Recordings = raw(spec.Groups), raw(spec.Overrides), raw(spec.Recordings)
+	e.Groups = raw(spec.Groups)
+	e.Overrides = raw(spec.Overrides)
+	e.Recordings = raw(spec.Recordings)
 	settings := len(e.Checks) + len(e.Collectors) + len(e.Groups) + len(e.Overrides)
 	switch {
 	case settings > maxSettings:
-		return e, 0, mistake("spec", "checks and collectors are larger than %d KiB together, with groups and overrides", maxSettings>>10)
+		return e, 0, problemIn("spec", "checks and collectors are larger than %d KiB together, with groups and overrides", maxSettings>>10)
 	case len(e.Recordings) > maxRecordings:
-		return e, 0, mistake("spec.recordings", "larger than %d KiB; keep only the fields that the mappings read", maxRecordings>>10)
+		return e, 0, problemIn("spec.recordings", "larger than %d KiB; keep only the fields that the mappings read", maxRecordings>>10)
 	}
 	return e, settings + len(e.Recordings) + len(e.Rego) + len(e.Tests), nil
 }
 
-// outdatedTests names the tests that passed before an upgrade and fail now; empty if there are none.
+// outdatedTests returns a text with the tests that passed before an upgrade and fail now, or "".
 func (r *rules) outdatedTests() string {
 	current := func(p bundle.Problem) bool { return !p.OutdatedTest }
 	return bundle.Problems(slices.DeleteFunc(slices.Clone(r.warnings), current)).Error()
 }
 
-// rulesOf loads what differs from the last good rules, which may be nil. The content is nil for a Policy that extends.
-// With passedBefore, a failing test is only a warning.
-func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.PolicyRules, content *bundle.Content, last *rules, passedBefore bool) (_ *rules, err error) {
+// loadRules loads a Policy's rules, and reuses what is unchanged in last, which may be nil. content is the team's whole bundle, or nil
+// for a Policy that extends a bundle of the cluster. With passedBefore, a failing test is only a warning.
+func (n *namespace) loadRules(ctx context.Context, name string, spec v1alpha1.PolicyRules, content *bundle.Content, last *rules, passedBefore bool) (_ *rules, err error) {
 	extension, size, err := ExtensionOf(name, spec)
 	if err != nil {
 		return nil, err
 	}
 	r := &rules{spec: spec, weight: size + weightOf(spec, content)}
-	if err := n.registry.signed(content, size); err != nil {
+	if err := n.registry.checkPlatformSignature(content, size); err != nil {
 		return nil, err
 	}
-	if others := n.weightBeside(name); others+r.weight > maxWeight {
-		return nil, mistake("spec", "it counts %d KiB, the other Policies of the namespace %d, and %d are allowed; let several sets share one Policy",
+	if others := n.weightOfOthers(name); others+r.weight > maxWeight {
+		return nil, problemIn("spec", "it counts %d KiB, the other Policies of the namespace %d, and %d are allowed; let several sets share one Policy",
 			r.weight>>10, others>>10, maxWeight>>10)
 	}
 	last = cmp.Or(last, &rules{})
 	if content == nil {
-		r.loaded, err = n.registry.extended(spec.Extends)
-	} else if r.own, err = n.load(ctx, content, last.own); err == nil {
-		r.loaded, r.warnings = r.own, slices.DeleteFunc(slices.Clone(r.own.Bundle.Warnings), func(p bundle.Problem) bool { return p.Message == bundle.NoTests })
-		if r.own.Bundle.Manifest.Connection != nil {
-			r.warnings = append(r.warnings, mistake(sourceField, "metadata.assent.connection counts only in the cluster's bundles; write spec.connection, or extends")...)
+		r.loaded, err = n.registry.baseBundle(spec.Extends)
+	} else {
+		r.own, err = n.loadContent(ctx, content, last.own)
+		if err == nil {
+			r.loaded = r.own
+			r.warnings = wholeBundleWarnings(r.own)
 		}
 	}
 	if err != nil || size == 0 {
 		return r, err
 	}
-	if content, err = r.loaded.Extended(extension); err == nil {
+	content, err = r.loaded.Extended(extension)
+	if err == nil {
 		content.PassedBefore = passedBefore
-		r.loaded, err = n.load(ctx, content, last.loaded)
+		r.loaded, err = n.loadContent(ctx, content, last.loaded)
 	}
 	if isMistake(err) {
 		return nil, bundle.InSpec(bundle.ProblemsOf(err))
@@ -112,21 +118,31 @@ func (n *namespace) rulesOf(ctx context.Context, name string, spec v1alpha1.Poli
 	return r, nil
 }
 
-// OwnWarnings are those of an extended bundle that are about the Policy's fields.
+// wholeBundleWarnings returns the warnings about a team's whole bundle, without the one about missing tests.
+func wholeBundleWarnings(own *bundle.Loaded) []bundle.Problem {
+	warnings := slices.DeleteFunc(slices.Clone(own.Bundle.Warnings), func(p bundle.Problem) bool { return p.Message == bundle.NoTests })
+	if own.Bundle.Manifest.Connection != nil {
+		warnings = append(warnings, problemIn(sourceField, "metadata.assent.connection counts only in the cluster's bundles; write spec.connection, or extends")...)
+	}
+	return warnings
+}
+
+// OwnWarnings returns those warnings of an extended bundle that are about the Policy's fields.
 func OwnWarnings(extended *bundle.Loaded) []bundle.Problem {
 	return slices.DeleteFunc(bundle.InSpec(extended.Bundle.Warnings), func(p bundle.Problem) bool {
 		return !strings.HasPrefix(p.File, "spec.") || strings.HasPrefix(p.File, "spec.bundle")
 	})
 }
 
-// signed holds a Policy to the platform's --verification-key, if there is one.
-func (r *Registry) signed(content *bundle.Content, added int) error {
+// checkPlatformSignature enforces the platform's --verification-key, if there is one. added is the size of the Policy's own fields, which
+// cannot be signed.
+func (r *Registry) checkPlatformSignature(content *bundle.Content, added int) error {
 	key, err := r.o.Bundles.Key()
 	switch {
 	case key == nil:
 		return err
 	case added > 0:
-		return mistake("spec", "this ACM takes only rules that the platform has signed; remove checks, collectors, rego and tests, and groups, overrides and recordings")
+		return problemIn("spec", "this ACM takes only rules that the platform has signed; remove checks, collectors, rego and tests, and groups, overrides and recordings")
 	case content != nil:
 		return key.Verify(content)
 	}
@@ -135,8 +151,9 @@ func (r *Registry) signed(content *bundle.Content, added int) error {
 
 var errLoading = errors.New("is still being loaded")
 
-// extended finds a bundle of the cluster. One that is there and does not load is no mistake of the team.
-func (r *Registry) extended(name string) (*bundle.Loaded, error) {
+// baseBundle returns the bundle of the cluster that a Policy extends. If the bundle exists and does not load, the error is not a mistake
+// of the team.
+func (r *Registry) baseBundle(name string) (*bundle.Loaded, error) {
 	loaded, status := r.o.Bundles.LastGood(name)
 	switch {
 	case loaded != nil:
@@ -150,11 +167,14 @@ func (r *Registry) extended(name string) (*bundle.Loaded, error) {
 	for _, s := range r.o.Bundles.Statuses() {
 		known = append(known, s.Policy)
 	}
-	return nil, mistake("spec.extends", "the cluster has no bundle %s", bundle.Suggest(name, known))
+	return nil, problemIn("spec.extends", "the cluster has no bundle %s", bundle.Suggest(name, known))
 }
 
+// weightOf returns what a Policy counts against maxWeight besides its fields: its whole bundle, and a copy of the library if it needs its
+// own compilation.
 func weightOf(spec v1alpha1.PolicyRules, content *bundle.Content) (weight int) {
-	if content == nil && spec.Rego == "" && spec.Tests == "" && spec.Collectors == nil && spec.Groups == nil && spec.Recordings == nil {
+	onlyThresholds := spec.Rego == "" && spec.Tests == "" && spec.Collectors == nil && spec.Groups == nil && spec.Recordings == nil
+	if content == nil && onlyThresholds {
 		return 0
 	}
 	if content != nil {
@@ -165,7 +185,8 @@ func weightOf(spec v1alpha1.PolicyRules, content *bundle.Content) (weight int) {
 	return weight + libraryWeight
 }
 
-func (n *namespace) weightBeside(name string) (weight int) {
+// weightOfOthers returns the total weight of the namespace's other Policies.
+func (n *namespace) weightOfOthers(name string) (weight int) {
 	n.registry.mu.RLock()
 	defer n.registry.mu.RUnlock()
 	for other, w := range n.policies {

@@ -56,7 +56,7 @@ func TestModeAndConnectionWaitForNoRules(t *testing.T) {
 	u := newTenant(t, "")
 	before := u.policy("extends: default, rego: %q", closing)
 	u.secret("db", map[string]string{"token": "new"})
-	loading := u.namespace(u.ns).loading
+	loading := u.namespaceOf(u.ns).loading
 	loading <- struct{}{} // as a slow load of another Policy has it
 	u.apply("{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: orders}, spec: {extends: default, mode: Observe, connection: {secretRef: {name: db}}}}")
 	u.decides("approve observe.would_defer: orders.closing")
@@ -90,7 +90,7 @@ func TestAPolicyIsLoadingWhileItsBundleIs(t *testing.T) {
 
 	u.apply("{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: orders}, spec: {extends: slow}}")
 	wait.For(t, "the Policy to be seen", func() bool { return u.Object(u.ns, "orders") != nil })
-	_, err := u.namespace(u.ns).policies["orders"].try(t.Context(), u.Object(u.ns, "orders"))
+	_, err := u.namespaceOf(u.ns).policies["orders"].tryLoad(t.Context(), u.Object(u.ns, "orders"))
 	require.Error(t, err)
 	require.Empty(t, u.report(nil).GetProblem())
 	require.Zero(t, u.report(nil).GetGeneration())
@@ -182,16 +182,16 @@ func TestAtLimit(t *testing.T) {
 	t.Run("loads", func(t *testing.T) {
 		o, now := cluster.Options, clocktesting.NewFakeClock(time.Unix(1e9, 0))
 		o.Clock = now
-		n := New(o).namespace("shop")
+		n := New(o).namespaceOf("shop")
 		load := func(most int) error {
-			_, err := n.rulesOf(t.Context(), "orders", v1alpha1.PolicyRules{
+			_, err := n.loadRules(t.Context(), "orders", v1alpha1.PolicyRules{
 				Extends: "default", Checks: &runtime.RawExtension{Raw: fmt.Appendf(nil, `{"budget": {"set": {"max_unavailable": %d}}}`, most)},
 			}, nil, nil, false)
 			return err
 		}
-		n.cpu().ReserveN(now.Now(), int(loadBurst.Milliseconds()))
+		n.cpuLimiter().ReserveN(now.Now(), int(loadBurst.Milliseconds()))
 		require.NoError(t, load(1), "the clock stands, so it has not waited")
-		n.cpu().ReserveN(now.Now(), 1000)
+		n.cpuLimiter().ReserveN(now.Now(), 1000)
 		done := make(chan error)
 		go func() { done <- load(2) }()
 		wait.For(t, "the load to rest", now.HasWaiters)

@@ -52,7 +52,7 @@ func TestAdviceAboutARequest(t *testing.T) {
 	u.policy(asksPods, ".", "secretRef: {name: db}, ports: {http: admin}")
 	u.sees("db-0 [GET " + db.URL + "/: answers 404 Not Found")
 	seen := u.report(map[string]string{"db": "db"}).GetMembers()[0]
-	advice, connectionHelps := u.accessOf(u.stateOf(u.ns, "orders")).advice(u.application(), finding{}, nil, seen)
+	advice, connectionHelps := u.accessOf(u.stateOf(u.ns, "orders")).adviceFor(u.application(), podCredentials{}, nil, seen)
 	require.Contains(t, advice, "check the collector's port, path and mapping")
 	require.False(t, connectionHelps)
 }

@@ -21,62 +21,67 @@ const (
 	watchFor = 5 * time.Minute
 )
 
-func never(ctx context.Context) { <-ctx.Done() }
+// waitForever waits for changes of a source that never changes: it returns only when ctx ends.
+func waitForever(ctx context.Context) { <-ctx.Done() }
 
 func isRemote(s *v1alpha1.BundleSource) bool { return s != nil && s.OCI+s.URL != "" }
 
-func interval(s *v1alpha1.BundleSource) time.Duration {
+// pollInterval returns how often a remote source is read again. For any source, it bounds the wait after a failure.
+func pollInterval(s *v1alpha1.BundleSource) time.Duration {
 	switch {
 	case s != nil && s.ConfigMapRef != nil:
-		return 2 * soon
+		return 2 * firstRetry
 	case s != nil && s.IntervalSeconds > 0:
 		return time.Duration(s.IntervalSeconds) * time.Second
 	}
 	return time.Minute
 }
 
-// fetch gives a team's whole bundle, verified; nil without a source. The function waits until the source may have changed.
-func (n *namespace) fetch(ctx context.Context, s *v1alpha1.BundleSource) (c *bundle.Content, changes func(context.Context), err error) {
+// fetchBundle returns a team's whole bundle, verified, or nil without a source. waitForChange blocks until the source may have changed.
+func (n *namespace) fetchBundle(ctx context.Context, s *v1alpha1.BundleSource) (c *bundle.Content, waitForChange func(context.Context), err error) {
 	if s == nil {
-		return nil, never, nil
+		return nil, waitForever, nil
 	}
 	key, err := keyOf(s)
-	switch changes = never; {
+	waitForChange = waitForever
+	switch {
 	case err != nil:
 	case s.ConfigMapRef != nil:
-		c, changes, err = n.configMap(ctx, s.ConfigMapRef.Name)
+		c, waitForChange, err = n.readConfigMap(ctx, s.ConfigMapRef.Name)
 	case isRemote(s):
 		remote := bundle.Remote{Name: sourceField, OCI: s.OCI, URL: s.URL, Digest: s.Digest}
-		if c, err = n.download(ctx, remote, s.SecretRef); err == nil && key == nil && c.Signatures != nil {
-			err = mistake(sourceField, "the bundle is signed; write its public key into spec.bundle.verify.publicKey")
+		c, err = n.downloadBundle(ctx, remote, s.SecretRef)
+		if err == nil && key == nil && c.Signatures != nil {
+			err = problemIn(sourceField, "the bundle is signed; write its public key into spec.bundle.verify.publicKey")
 		}
 		if !remote.Pinned() {
-			changes = func(ctx context.Context) { await.Sleep(ctx, n.registry.o.Clock, interval(s)) }
+			waitForChange = func(ctx context.Context) { await.Sleep(ctx, n.registry.o.Clock, pollInterval(s)) }
 		}
 	default:
 		c, err = Inline(s)
-		return c, never, err
+		return c, waitForever, err
 	}
 	if err == nil {
 		err = key.Verify(c)
 	}
-	return c, changes, inFields(err)
+	return c, waitForChange, withFieldNames(err)
 }
 
-// Inline is the bundle in a Policy's own files, verified.
+// Inline returns the bundle in a Policy's own files, verified.
 func Inline(s *v1alpha1.BundleSource) (*bundle.Content, error) {
 	key, err := keyOf(s)
 	if err != nil {
 		return nil, err
 	}
-	c, err := bundle.ContentOf(sourceField, bytesOf(s.Files, nil))
+	c, err := bundle.ContentOf(sourceField, addTexts(s.Files, nil))
 	if err == nil {
 		err = key.Verify(c)
 	}
-	return c, inFields(err)
+	return c, withFieldNames(err)
 }
 
-func bytesOf(texts map[string]string, files map[string][]byte) map[string][]byte {
+// addTexts adds the texts to files, which may be nil, and returns files.
+func addTexts(texts map[string]string, files map[string][]byte) map[string][]byte {
 	if files == nil {
 		files = map[string][]byte{}
 	}
@@ -86,65 +91,68 @@ func bytesOf(texts map[string]string, files map[string][]byte) map[string][]byte
 	return files
 }
 
+// keyOf returns the source's verification key, or nil if it has none.
 func keyOf(s *v1alpha1.BundleSource) (*bundle.Key, error) {
 	if s.Verify == nil {
 		return nil, nil
 	}
 	key, err := bundle.PublicKey([]byte(s.Verify.PublicKey), s.Verify.Algorithm, s.Verify.Scope)
 	if err != nil {
-		return nil, mistake(sourceField+".verify.publicKey", "%v", err)
+		return nil, problemIn(sourceField+".verify.publicKey", "%v", err)
 	}
 	return key, nil
 }
 
-// fields turns the advice for the ACM's own key into that for a Policy's.
-var fields = strings.NewReplacer("--verification-", sourceField+".verify.", "this ACM takes", "this Policy takes", "; for a secret use HS256", "")
+// flagsToFields turns the advice for the ACM's own key into that for a Policy's.
+var flagsToFields = strings.NewReplacer("--verification-", sourceField+".verify.", "this ACM takes", "this Policy takes", "; for a secret use HS256", "")
 
-func inFields(err error) error {
+// withFieldNames rewrites the problems in err so that they name a Policy's fields, and not the ACM's flags.
+func withFieldNames(err error) error {
 	if !isMistake(err) {
 		return err
 	}
 	found := bundle.ProblemsOf(err)
 	for i := range found {
-		found[i].Message = fields.Replace(found[i].Message)
+		found[i].Message = flagsToFields.Replace(found[i].Message)
 	}
 	return found
 }
 
-func (n *namespace) configMap(ctx context.Context, name string) (*bundle.Content, func(context.Context), error) {
+// readConfigMap returns the bundle in a ConfigMap, and a function that blocks until the ConfigMap may have changed.
+func (n *namespace) readConfigMap(ctx context.Context, name string) (*bundle.Content, func(context.Context), error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
-	if err := n.reads().Wait(ctx); err != nil {
-		return nil, never, errTooManyReads
+	if err := n.readLimiter().Wait(ctx); err != nil {
+		return nil, waitForever, errTooManyReads
 	}
 	all := n.registry.o.Client.CoreV1().ConfigMaps(n.name)
 	// A list has a resourceVersion at which a watch can begin. That of an old object may be too old.
 	only := metav1.SingleObject(metav1.ObjectMeta{Name: name})
 	list, err := all.List(ctx, only)
 	if err != nil {
-		return nil, never, fmt.Errorf("%s.configMapRef: %w", sourceField, err)
+		return nil, waitForever, fmt.Errorf("%s.configMapRef: %w", sourceField, err)
 	}
 	if len(list.Items) == 0 {
-		return nil, never, fmt.Errorf("%s.configMapRef: ConfigMap %s is not found", sourceField, name)
+		return nil, waitForever, fmt.Errorf("%s.configMapRef: ConfigMap %s is not found", sourceField, name)
 	}
 	found := &list.Items[0]
 	only.ResourceVersion = list.ResourceVersion
-	changes := func(ctx context.Context) {
+	waitForChange := func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, watchFor)
 		defer cancel()
-		await.Sleep(ctx, n.registry.o.Clock, soon)
+		await.Sleep(ctx, n.registry.o.Clock, firstRetry)
 		if watch, err := all.Watch(ctx, only); err == nil {
 			defer watch.Stop()
 			<-watch.ResultChan()
 		}
 	}
-	files := bytesOf(found.Data, found.BinaryData)
+	files := addTexts(found.Data, found.BinaryData)
 	for key, raw := range files {
 		if len(files) == 1 && strings.HasSuffix(key, ".tar.gz") {
 			c, err := bundle.Unpack(sourceField, raw)
-			return c, changes, err
+			return c, waitForChange, err
 		}
 	}
 	c, err := bundle.ContentOf(sourceField, files)
-	return c, changes, err
+	return c, waitForChange, err
 }

@@ -13,40 +13,44 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// stored are the last good rules as the operator keeps them in a ControllerRevision. Later releases must read this.
+// stored are the last good rules as the operator keeps them in a ControllerRevision. Later releases must be able to read this.
 type stored struct {
 	Rules v1alpha1.PolicyRules `json:"rules"`
 	// Files are those of the team's whole bundle, from whichever source.
 	Files map[string][]byte `json:"files,omitempty"`
 }
 
-// pack gives what is to be stored, and its digest.
-func (r *rules) pack() ([]byte, string, error) {
+// encodeStored returns the rules as they are stored, and their digest.
+func (r *rules) encodeStored() ([]byte, string, error) {
 	s := stored{Rules: *r.spec.DeepCopy()}
 	if r.own != nil {
-		s.Files, s.Rules.Bundle.Files = r.own.Content.All(), nil
+		s.Files = r.own.Content.All()
+		s.Rules.Bundle.Files = nil
 	}
 	raw, err := json.Marshal(s)
 	sum := sha256.Sum256(raw)
 	return raw, fmt.Sprintf("%x", sum[:6]), err
 }
 
-// restore gives a worker that has no rules yet those that were last good in any replica.
-func (w *worker) restore(ctx context.Context, p *v1alpha1.Policy) {
-	was, n := *w.state.Load(), w.namespace
+// restoreLastGood loads the stored rules that were last good in any replica, if the worker has no rules yet.
+func (w *worker) restoreLastGood(ctx context.Context, p *v1alpha1.Policy) {
+	was := *w.state.Load()
+	n := w.namespace
 	if was.good != nil || p.Status.LastGood == "" {
 		return
 	}
-	good, err := holding(ctx, n.loading, func() (*rules, error) { return n.readStored(ctx, p) })
+	good, err := withToken(ctx, n.loading, func() (*rules, error) { return n.readStored(ctx, p) })
 	if err != nil {
 		n.registry.o.Log.Info("the last good rules of a Policy cannot be had", "namespace", n.name, "policy", p.Name, "problem", err.Error())
 		return
 	}
-	was.good, was.since = good, n.registry.o.Clock.Now()
+	was.good = good
+	was.since = n.registry.o.Clock.Now()
 	w.state.Store(&was)
 	n.registry.o.Changed(n.name, p.Name)
 }
 
+// readStored loads the rules from the ControllerRevision that the Policy's status names.
 func (n *namespace) readStored(ctx context.Context, p *v1alpha1.Policy) (*rules, error) {
 	inTime, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
@@ -63,10 +67,11 @@ func (n *namespace) readStored(ctx context.Context, p *v1alpha1.Policy) (*rules,
 	}
 	var content *bundle.Content
 	if s.Rules.Bundle != nil {
-		if content, err = bundle.ContentOf(sourceField, s.Files); err != nil {
+		content, err = bundle.ContentOf(sourceField, s.Files)
+		if err != nil {
 			return nil, err
 		}
 		content.PassedBefore = true
 	}
-	return n.rulesOf(ctx, p.Name, s.Rules, content, nil, true)
+	return n.loadRules(ctx, p.Name, s.Rules, content, nil, true)
 }

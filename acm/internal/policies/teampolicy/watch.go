@@ -15,19 +15,20 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Synced is closed once the names of all Policies are known, or that the ACM can read none. Until then a bundle could answer in
-// place of the Policy of its name.
+// Synced returns a channel that is closed once the names of all Policies are known, or it is known that the ACM can read none. Until then
+// a bundle could answer in place of the Policy of its name.
 func (r *Registry) Synced() <-chan struct{} { return r.synced }
 
-// paged has client-go list in pages: a proxy may hold a streamed list back.
+// paged makes client-go list in pages: a proxy may hold a streamed list back.
 type paged struct{}
 
-// IsWatchListSemanticsUnSupported is what client-go asks.
+// IsWatchListSemanticsUnSupported returns true, which turns off client-go's streamed lists.
 func (paged) IsWatchListSemanticsUnSupported() bool { return true }
 
-// Run follows the Policies until ctx ends.
+// Run watches the Policies and keeps them loaded, until ctx ends.
 func (r *Registry) Run(ctx context.Context) error {
-	all, synced := r.o.Dynamic.Resource(v1alpha1.GroupVersion.WithResource("policies")), sync.OnceFunc(func() { close(r.synced) })
+	all := r.o.Dynamic.Resource(v1alpha1.GroupVersion.WithResource("policies"))
+	synced := sync.OnceFunc(func() { close(r.synced) })
 	informer := cache.NewSharedInformer(cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 			// An informer first lists at resourceVersion 0, which the API server may answer from a cache of any age. That could
@@ -42,15 +43,16 @@ func (r *Registry) Run(ctx context.Context) error {
 		synced()
 	})
 	events, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
-		AddFunc: func(o any) { r.put(ctx, o) }, UpdateFunc: func(_, o any) { r.put(ctx, o) }, DeleteFunc: r.remove,
+		AddFunc: func(o any) { r.onPolicyChanged(ctx, o) }, UpdateFunc: func(_, o any) { r.onPolicyChanged(ctx, o) }, DeleteFunc: r.onPolicyDeleted,
 	})
-	if err := errors.Join(err, informer.SetTransform(typed), informer.SetWatchErrorHandlerWithContext(func(ctx context.Context, from *cache.Reflector, err error) {
+	onWatchError := func(ctx context.Context, from *cache.Reflector, err error) {
 		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 			absent()
 		} else {
 			cache.DefaultWatchErrorHandler(ctx, from, err)
 		}
-	})); err != nil {
+	}
+	if err := errors.Join(err, informer.SetTransform(toPolicy), informer.SetWatchErrorHandlerWithContext(onWatchError)); err != nil {
 		return fmt.Errorf("watching Policies: %w", err)
 	}
 	r.workers.Go(func() {
@@ -64,8 +66,9 @@ func (r *Registry) Run(ctx context.Context) error {
 	return nil
 }
 
-// typed keeps what the ACM reads. A spec that cannot be decoded is empty, which is refused: an error here would hide all Policies.
-func typed(o any) (any, error) {
+// toPolicy converts an object of the informer into a Policy with only the fields that the ACM reads. A spec that cannot be decoded
+// becomes empty, and is refused later: an error here would hide all Policies.
+func toPolicy(o any) (any, error) {
 	u, ok := o.(*unstructured.Unstructured)
 	if !ok {
 		return o, nil
@@ -79,15 +82,19 @@ func typed(o any) (any, error) {
 	return p, nil
 }
 
-func (r *Registry) put(ctx context.Context, o any) {
+// onPolicyChanged passes a new version of a Policy to its worker. It starts a worker for a new or recreated Policy.
+func (r *Registry) onPolicyChanged(ctx context.Context, o any) {
 	p := o.(*v1alpha1.Policy)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := r.namespaceLocked(p.Namespace)
 	if w := n.policies[p.Name]; w != nil {
-		if was := w.newest.Load(); was.UID == p.UID {
-			if w.newest.Store(p); was.Generation != p.Generation || was.Status.LastGood != p.Status.LastGood && w.state.Load().good == nil {
-				w.wake()
+		was := w.newest.Load()
+		if was.UID == p.UID {
+			w.newest.Store(p)
+			canRestore := was.Status.LastGood != p.Status.LastGood && w.state.Load().good == nil
+			if was.Generation != p.Generation || canRestore {
+				w.reloadNow()
 			}
 			return
 		}
@@ -98,10 +105,11 @@ func (r *Registry) put(ctx context.Context, o any) {
 	w.newest.Store(p)
 	w.state.Store(&state{object: p, connection: p.Spec.Connection})
 	n.policies[p.Name] = w
-	r.workers.Go(func() { w.run(ctx) })
+	r.workers.Go(func() { w.keepLoaded(ctx) })
 }
 
-func (r *Registry) remove(o any) {
+// onPolicyDeleted stops the worker of a deleted Policy.
+func (r *Registry) onPolicyDeleted(o any) {
 	name, err := cache.DeletionHandlingObjectToName(o)
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -16,10 +16,12 @@ import (
 )
 
 const (
-	// soon is the first wait after a source was down, or the operator had not granted it yet. It doubles up to later.
-	soon = time.Second
-	// later is when refused rules are tried again: the heap may have grown for another reason, or another Policy may have gone.
-	later = time.Minute
+	// firstRetry is the first wait after a source was unavailable, or the operator had not granted access to it yet. It doubles up to
+	// lastRetry.
+	firstRetry = time.Second
+	// lastRetry is the longest wait, and also the wait before refused rules are tried again: the heap may have grown for another reason, or
+	// another Policy may have been deleted.
+	lastRetry = time.Minute
 )
 
 // worker keeps one Policy loaded.
@@ -28,116 +30,126 @@ type worker struct {
 	newest    atomic.Pointer[v1alpha1.Policy]
 	state     atomic.Pointer[state]
 	end       context.CancelFunc
-	// interrupt ends the present try, or the wait after it.
+	// interrupt cancels the current attempt, or the wait after it.
 	interrupt atomic.Pointer[context.CancelFunc]
 }
 
-func (w *worker) wake() {
+// reloadNow interrupts the worker, so that it starts a new attempt.
+func (w *worker) reloadNow() {
 	if interrupt := w.interrupt.Load(); interrupt != nil {
 		(*interrupt)()
 	}
 }
 
-func (w *worker) run(ctx context.Context) {
+// keepLoaded loads the Policy again whenever it or its source changes, and retries after failures, until ctx ends.
+func (w *worker) keepLoaded(ctx context.Context) {
 	r := w.namespace.registry
 	defer r.o.Changed(w.namespace.name, w.newest.Load().Name)
 	select {
 	case <-r.o.Bundles.Loaded():
 	case <-ctx.Done():
 	}
-	for backOff := soon; ctx.Err() == nil; {
-		try, interrupt := context.WithCancel(ctx)
+	for backOff := firstRetry; ctx.Err() == nil; {
+		attempt, interrupt := context.WithCancel(ctx)
 		w.interrupt.Store(&interrupt)
 		p := w.newest.Load()
-		w.adopt(p)
-		changes, err := w.try(try, p)
+		w.applySettings(p)
+		waitForChange, err := w.tryLoad(attempt, p)
 		switch {
 		case err == nil:
-			backOff = soon
-			changes(try)
+			backOff = firstRetry
+			waitForChange(attempt)
 		case isMistake(err):
-			again, cancel := context.WithTimeout(try, later)
-			changes(again)
+			again, cancel := context.WithTimeout(attempt, lastRetry)
+			waitForChange(again)
 			cancel()
-		case await.Sleep(try, r.o.Clock, backOff):
-			backOff = min(2*backOff, later, interval(p.Spec.Bundle))
+		case await.Sleep(attempt, r.o.Clock, backOff):
+			backOff = min(2*backOff, lastRetry, pollInterval(p.Spec.Bundle))
 		default:
-			backOff = soon
+			backOff = firstRetry
 		}
 		interrupt()
 	}
 }
 
-// adopt puts all but the rules in force. Those may take long, or never pass.
-func (w *worker) adopt(p *v1alpha1.Policy) {
+// applySettings puts the Policy's mode, connection and actions in force. They do not wait for the rules, which may take long or never
+// pass.
+func (w *worker) applySettings(p *v1alpha1.Policy) {
 	is := *w.state.Load()
 	if is.object.Generation == p.Generation {
 		return
 	}
-	if is.object = p; !reflect.DeepEqual(is.connection, p.Spec.Connection) {
+	is.object = p
+	if !reflect.DeepEqual(is.connection, p.Spec.Connection) {
 		is.connection = p.Spec.Connection
 	}
 	w.state.Store(&is)
 	w.namespace.registry.o.Changed(p.Namespace, p.Name)
 }
 
-// try loads the newest rules. The function waits until their source may have changed.
-func (w *worker) try(ctx context.Context, p *v1alpha1.Policy) (changes func(context.Context), err error) {
+// tryLoad loads the newest rules, and publishes the result. waitForChange blocks until their source may have changed.
+func (w *worker) tryLoad(ctx context.Context, p *v1alpha1.Policy) (waitForChange func(context.Context), err error) {
 	n := w.namespace
 	defer recovery.Catch(func(fault *recovery.Panic) {
 		n.registry.o.Log.Error(fault, "loading a Policy panicked", "namespace", n.name, "policy", p.Name, "stack", fault.Stack)
-		changes, err = never, mistake("spec", "loading it makes this ACM fail, whose log says where")
-		w.publish(p, nil, err)
+		waitForChange = waitForever
+		err = problemIn("spec", "loading it makes this ACM fail, whose log says where")
+		w.publishResult(p, nil, err)
 	})
-	// An edit of the other rules counts at once, and a start needs no source, even if that hangs.
+	// A remote source may hang. So the stored bundle is used first: an edit of the other fields counts at once, and a start needs no source.
 	if isRemote(p.Spec.Bundle) {
-		w.restore(ctx, p)
-		if s := w.state.Load(); s.good != nil && s.tried != p.Generation && reflect.DeepEqual(s.good.spec.Bundle, p.Spec.Bundle) {
-			_ = w.take(ctx, p, s.good.own.Content) //nolint:errcheck // it is published, and the next one tells again
+		w.restoreLastGood(ctx, p)
+		s := w.state.Load()
+		sameSource := s.good != nil && reflect.DeepEqual(s.good.spec.Bundle, p.Spec.Bundle)
+		if sameSource && s.tried != p.Generation {
+			_ = w.activateRules(ctx, p, s.good.own.Content) //nolint:errcheck // a success is published, and the attempt below reports any error
 		}
 	}
-	content, changes, err := n.fetch(ctx, p.Spec.Bundle)
+	content, waitForChange, err := n.fetchBundle(ctx, p.Spec.Bundle)
 	if err == nil {
-		err = w.take(ctx, p, content)
+		err = w.activateRules(ctx, p, content)
 	}
 	if err != nil && ctx.Err() == nil {
-		w.restore(ctx, p)
+		w.restoreLastGood(ctx, p)
 		// Rules are not tried until the bundle that they extend is loaded. Steps wait for that, which they must not in Observe mode.
 		if !errors.Is(err, errLoading) || p.Spec.Mode == v1alpha1.PolicyObserve {
-			w.publish(p, nil, err)
+			w.publishResult(p, nil, err)
 		}
 	}
-	return changes, err
+	return waitForChange, err
 }
 
-// take puts the rules in force if they are good.
-func (w *worker) take(ctx context.Context, p *v1alpha1.Policy, content *bundle.Content) error {
-	_, err := holding(ctx, w.namespace.loading, func() (*rules, error) {
+// activateRules loads the rules, and puts them in force if they are good.
+func (w *worker) activateRules(ctx context.Context, p *v1alpha1.Policy, content *bundle.Content) error {
+	_, err := withToken(ctx, w.namespace.loading, func() (*rules, error) {
 		was := w.state.Load()
-		good, err := w.namespace.rulesOf(ctx, p.Name, p.Spec.PolicyRules, content, was.good, false)
+		good, err := w.namespace.loadRules(ctx, p.Name, p.Spec.PolicyRules, content, was.good, false)
 		if err != nil {
 			return nil, err
 		}
-		// Somebody waits for an edit. At the ACM's start, most rules will not be asked for a long time.
-		if own, is := good.loaded.Policy.(*sandboxed.Policy); is && good.revision() != was.good.revision() && (was.tried != 0 || p.Status.LastGood == "") {
-			_ = own.Compile(ctx) //nolint:errcheck // the first evaluation tells
+		// Edited rules are compiled at once, since a user waits for them. At the ACM's start, most rules are not needed for a long time.
+		own, isSandboxed := good.loaded.Policy.(*sandboxed.Policy)
+		isEdit := was.tried != 0 || p.Status.LastGood == ""
+		if isSandboxed && isEdit && good.revisionOrEmpty() != was.good.revisionOrEmpty() {
+			_ = own.Compile(ctx) //nolint:errcheck // the first evaluation reports it
 		}
-		w.publish(p, good, nil)
+		w.publishResult(p, good, nil)
 		return good, nil
 	})
 	return err
 }
 
-// publish keeps the last good rules if there are no new ones.
-func (w *worker) publish(p *v1alpha1.Policy, good *rules, err error) {
-	o, was := w.namespace.registry.o, w.state.Load()
-	is := &state{object: p, tried: p.Generation, connection: was.connection, good: cmp.Or(good, was.good), since: was.since, problems: steady(err)}
-	if is.good.revision() != was.good.revision() {
+// publishResult stores the result of an attempt, and reports a change. If good is nil, the last good rules stay in force.
+func (w *worker) publishResult(p *v1alpha1.Policy, good *rules, err error) {
+	o := w.namespace.registry.o
+	was := w.state.Load()
+	is := &state{object: p, tried: p.Generation, connection: was.connection, good: cmp.Or(good, was.good), since: was.since, problems: stableProblems(err)}
+	if is.good.revisionOrEmpty() != was.good.revisionOrEmpty() {
 		is.since = o.Clock.Now()
 	}
 	w.state.Store(is)
-	if was.tried != p.Generation || is.good.revision() != was.good.revision() || is.problems.Error() != was.problems.Error() {
-		o.Log.Info("Policy tried", "namespace", p.Namespace, "policy", p.Name, "generation", p.Generation, "revisionInForce", is.good.revision(), "problem", is.problems.Error())
+	if was.tried != p.Generation || is.good.revisionOrEmpty() != was.good.revisionOrEmpty() || is.problems.Error() != was.problems.Error() {
+		o.Log.Info("Policy tried", "namespace", p.Namespace, "policy", p.Name, "generation", p.Generation, "revisionInForce", is.good.revisionOrEmpty(), "problem", is.problems.Error())
 		o.Changed(p.Namespace, p.Name)
 	}
 }

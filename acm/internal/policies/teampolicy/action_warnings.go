@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 
@@ -17,25 +16,32 @@ const libraryNeed = "leader.transfer"
 
 var usedParameter = regexp.MustCompile(`\{parameters\.([A-Za-z0-9_.-]+)\}`)
 
-// ActionDoubts finds what would keep an action from ever being called. A rule may compute a name, so a missing one is only a warning.
+// ActionDoubts returns a warning for each thing that would keep an action from ever being called. A rule may compute a name, so a name
+// that no file has is not an error.
 func ActionDoubts(actions []v1alpha1.Action, rules *bundle.Loaded) (doubts bundle.Problems) {
 	named := func(text string) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(rules.Content.Files)), func(file []byte) bool { return bytes.Contains(file, []byte(`"`+text+`"`)) })
+		for _, file := range rules.Content.Files {
+			if bytes.Contains(file, []byte(`"`+text+`"`)) {
+				return true
+			}
+		}
+		return false
 	}
 	for i, a := range actions {
 		at := fmt.Sprintf("spec.actions[%d]", i)
 		if a.Need != libraryNeed && !named(a.Need) {
-			doubts = append(doubts, mistake(at+".need", "no rule names %q", a.Need)...)
+			doubts = append(doubts, problemIn(at+".need", "no rule names %q", a.Need)...)
 		}
-		for _, name := range sorted(a.Parameters) {
+		for _, name := range sortedKeys(a.Parameters) {
 			if missing := rules.Bundle.Manifest.MissingRaw(a.Parameters[name]); missing != "" {
 				doubts = append(doubts, bundle.Problem{File: at + ".parameters." + name, Message: "the collectors give " + missing, FailsCheck: true})
 			}
 		}
-		calls, _ := json.Marshal([]*v1alpha1.Call{&a.Call, a.Undo}) //nolint:errcheck // checkActions has told
+		calls, _ := json.Marshal([]*v1alpha1.Call{&a.Call, a.Undo}) //nolint:errcheck // checkActions has reported it
 		for _, used := range usedParameter.FindAllSubmatch(calls, -1) {
-			doubt := mistake(at, "neither its parameters nor a rule give %s", used[0])[0]
-			if name := string(used[1]); a.Parameters[name] == "" && !named(name) && !slices.Contains(doubts, doubt) {
+			doubt := problemIn(at, "neither its parameters nor a rule give %s", used[0])[0]
+			name := string(used[1])
+			if a.Parameters[name] == "" && !named(name) && !slices.Contains(doubts, doubt) {
 				doubts = append(doubts, doubt)
 			}
 		}
