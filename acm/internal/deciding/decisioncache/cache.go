@@ -1,4 +1,4 @@
-// Package decisioncache keeps the last decisions for people who ask why. It is a cache: no answer to an operator depends on it.
+// Package decisioncache keeps recent decisions for `why` and the console. It is only a cache: no answer to an operator depends on it.
 package decisioncache
 
 import (
@@ -24,15 +24,15 @@ type key struct{ cluster, namespace, name string }
 
 func keyOf(a decision.ApplicationRef) key { return key{a.Cluster, a.Namespace, a.Name} }
 
-// Decisions is an contract.Log that remembers. Safe for concurrent use.
+// Decisions is a contract.Log that keeps recent decisions in memory. Safe for concurrent use.
 //
-// A denial, and a defer of the ACM itself, is logged once and may stand for days. So that other decisions do not push it
-// out, there are three queues, each with its own share of the memory:
+// A denial, and a defer of the ACM itself, is logged once and may stay in force for days. So that other decisions do not
+// evict it, there are three queues, each with its own share of the memory:
 //
 //	queue     holds                                            when it is full, the oldest
-//	current   the policy's defers and denials that stand       loses its question and moves to brief
-//	brief     defers and denials that stand, with no question  is forgotten
-//	past      approvals, and whatever was superseded           is forgotten
+//	current   the policy's defers and denials in force         loses its input and moves to brief
+//	brief     defers and denials in force, without an input    is dropped
+//	past      approvals, and whatever was superseded           is dropped
 type Decisions struct {
 	mask decisionlog.Mask
 
@@ -45,26 +45,28 @@ type Decisions struct {
 
 type queue struct {
 	slots list.List
-	// free is negative when the queue is too full.
+	// free is the number of bytes left. It is negative when the queue is too full.
 	free int
 }
 
 // slot is the place of a decision in a queue.
 type slot struct {
 	*Decision
-	in    *queue
-	at    *list.Element
-	bytes int
+	queue   *queue
+	element *list.Element
+	bytes   int
 }
 
-// New makes a cache of about that many bytes, which never holds a fact that the mask covers.
+// New returns a cache of about that many bytes. The cache never holds a fact that the mask covers.
 func New(mask decisionlog.Mask, bytes int) *Decisions {
 	c := &Decisions{mask: mask, applications: map[key]map[string][]*slot{}}
-	c.current.free, c.brief.free, c.past.free = bytes*3/8, bytes*3/8, bytes/4
+	c.current.free = bytes * 3 / 8
+	c.brief.free = bytes * 3 / 8
+	c.past.free = bytes / 4
 	return c
 }
 
-// Decided keeps a decision. A decision that repeats the last one of its step takes that one's place.
+// Decided stores a decision, unless it is a preview. A decision that repeats the last one of its step replaces that one.
 func (c *Decisions) Decided(e contract.Entry) {
 	if e.Preview {
 		return
@@ -75,63 +77,75 @@ func (c *Decisions) Decided(e contract.Entry) {
 	c.serial++
 	d.serial = c.serial
 	k := keyOf(d.Application)
-	last := c.newest(k, d.Pod, d.Operation)
+	last := c.newestSlot(k, d.Pod, d.Operation)
 	if c.applications[k] == nil {
 		c.applications[k] = map[string][]*slot{}
 	}
-	s, pods := &slot{Decision: d}, c.applications[k]
+	s := &slot{Decision: d}
+	pods := c.applications[k]
 	pods[d.Pod] = append(pods[d.Pod], s)
-	if last != nil && d.repeats(last.Decision) {
-		d.FirstID, d.Since, d.Count, d.serial = last.FirstID, last.Since, last.Count+1, last.serial
-		c.remove(last) // only now, so that the application's map is not dropped and made again
-	} else if last != nil && last.in != &c.past {
-		last.move(&c.past)
+	if last != nil && d.hasSameOutcome(last.Decision) {
+		d.FirstID = last.FirstID
+		d.Since = last.Since
+		d.Count = last.Count + 1
+		d.serial = last.serial
+		c.removeSlot(last) // after the append, so that the application's map is not dropped and recreated
+	} else if last != nil && last.queue != &c.past {
+		last.moveTo(&c.past)
 	}
 	switch {
 	case d.Verdict == decision.Approve || d.Forced:
-		s.move(&c.past)
+		s.moveTo(&c.past)
 	case d.Question == nil:
-		s.move(&c.brief)
+		s.moveTo(&c.brief)
 	default:
-		s.move(&c.current)
+		s.moveTo(&c.current)
 	}
 	if len(pods[d.Pod]) > maxOfPod {
-		c.remove(pods[d.Pod][0])
+		c.removeSlot(pods[d.Pod][0])
 	}
-	c.shrink()
+	c.shrinkQueues()
 }
 
-func (s *slot) move(to *queue) {
-	s.leave()
-	s.in, s.at, s.bytes = to, to.slots.PushBack(s), s.size()
+// moveTo appends the slot to a queue, and removes it from its previous one.
+func (s *slot) moveTo(to *queue) {
+	s.leaveQueue()
+	s.queue = to
+	s.element = to.slots.PushBack(s)
+	s.bytes = s.estimatedBytes()
 	to.free -= s.bytes
 }
 
-func (s *slot) leave() {
-	if s.in != nil {
-		s.in.slots.Remove(s.at)
-		s.in.free += s.bytes
+// leaveQueue removes the slot from its queue, if it is in one.
+func (s *slot) leaveQueue() {
+	if s.queue != nil {
+		s.queue.slots.Remove(s.element)
+		s.queue.free += s.bytes
 	}
 }
 
-func (q *queue) oldest() *slot { return q.slots.Front().Value.(*slot) }
+func (q *queue) oldestSlot() *slot { return q.slots.Front().Value.(*slot) }
 
-func (c *Decisions) shrink() {
+// shrinkQueues demotes or drops the oldest decisions until no queue is too full.
+func (c *Decisions) shrinkQueues() {
 	for c.current.free < 0 {
-		s := c.current.oldest()
+		s := c.current.oldestSlot()
 		brief := *s.Decision // readers may hold the old one
-		brief.Question, brief.Facts, brief.Ages = nil, nil, nil
+		brief.Question = nil
+		brief.Facts = nil
+		brief.Ages = nil
 		s.Decision = &brief
-		s.move(&c.brief)
+		s.moveTo(&c.brief)
 	}
 	for _, q := range [...]*queue{&c.brief, &c.past} {
 		for q.free < 0 {
-			s := q.oldest()
-			// Without the pod's newest decision, an older one would pass for the newest.
-			if all := c.applications[keyOf(s.Application)][s.Pod]; all[len(all)-1] == s {
+			s := q.oldestSlot()
+			// If the pod's newest decision goes, its older ones go too. Otherwise one of them would be shown as the newest.
+			all := c.applications[keyOf(s.Application)][s.Pod]
+			if all[len(all)-1] == s {
 				c.removeAll(all)
 			} else {
-				c.remove(s)
+				c.removeSlot(s)
 			}
 		}
 	}
@@ -139,15 +153,17 @@ func (c *Decisions) shrink() {
 
 func (c *Decisions) removeAll(slots []*slot) {
 	for _, s := range slices.Clone(slots) {
-		c.remove(s)
+		c.removeSlot(s)
 	}
 }
 
-func (c *Decisions) remove(s *slot) {
-	s.leave()
+// removeSlot drops a decision from its queue and from its pod's list.
+func (c *Decisions) removeSlot(s *slot) {
+	s.leaveQueue()
 	k := keyOf(s.Application)
 	pods := c.applications[k]
-	if pods[s.Pod] = slices.DeleteFunc(pods[s.Pod], func(o *slot) bool { return o == s }); len(pods[s.Pod]) == 0 {
+	pods[s.Pod] = slices.DeleteFunc(pods[s.Pod], func(o *slot) bool { return o == s })
+	if len(pods[s.Pod]) == 0 {
 		delete(pods, s.Pod)
 	}
 	if len(pods) == 0 {
@@ -155,7 +171,8 @@ func (c *Decisions) remove(s *slot) {
 	}
 }
 
-func (c *Decisions) newest(k key, pod, operation string) *slot {
+// newestSlot is Newest for a caller that holds c.mu.
+func (c *Decisions) newestSlot(k key, pod, operation string) *slot {
 	for _, s := range slices.Backward(c.applications[k][pod]) {
 		if operation == "" || s.Operation == operation {
 			return s
@@ -164,11 +181,11 @@ func (c *Decisions) newest(k key, pod, operation string) *slot {
 	return nil
 }
 
-// Newest is the last decision about a pod in an operation, or in any if operation is empty; nil when none is kept.
+// Newest returns the last decision about a pod in an operation, or in any if operation is empty. It returns nil if none is kept.
 func (c *Decisions) Newest(a decision.ApplicationRef, pod, operation string) *Decision {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.newest(keyOf(a), pod, operation); s != nil {
+	if s := c.newestSlot(keyOf(a), pod, operation); s != nil {
 		return s.Decision
 	}
 	return nil

@@ -88,7 +88,7 @@ func TestTheCacheStaysBoundedAndNeverPassesAnOldDecisionForTheNewest(t *testing.
 			last[pod] = e.Decision.ID
 			size := 0
 			for _, d := range c.Timeline(ledger, "") {
-				size += d.size()
+				size += d.estimatedBytes()
 			}
 			require.LessOrEqual(t, size, room)
 			for pod, id := range last {

@@ -9,18 +9,18 @@ import (
 	"assent.dev/assent/acm/internal/model/decisionlog"
 )
 
-// Decision is a kept decision. It never changes.
+// Decision is a cached decision. It never changes.
 type Decision struct {
 	decision.Decision
 	Time        time.Time
 	Application decision.ApplicationRef
-	// FirstID and Since are of the first of Count decisions in a row with the same verdict and reason codes.
+	// FirstID and Since belong to the first of Count consecutive decisions with the same verdict and reason codes.
 	FirstID string
 	Since   time.Time
 	Count   int
-	// Forced: a person's override granted the step, whatever the verdict.
+	// Forced is true if a person's override granted the step, whatever the verdict.
 	Forced bool
-	// Question is nil when the policy was not asked, and when there was no room for the question.
+	// Question is nil if the policy was not evaluated, or if the cache had no room for the input.
 	Question *decision.Question
 	// Facts are what the policy read, as the decision log has them. A whole snapshot would be too large to keep.
 	Facts []decisionlog.Fact
@@ -29,6 +29,7 @@ type Decision struct {
 	serial uint64
 }
 
+// decisionOf converts a log entry. Of the facts it keeps only those that the policy read, and the age of each collector's.
 func decisionOf(e contract.Entry, mask decisionlog.Mask) *Decision {
 	d := &Decision{
 		Decision: e.Decision, Time: e.Time, Application: e.Application, FirstID: e.Decision.ID, Since: e.Time, Count: 1,
@@ -49,14 +50,15 @@ func decisionOf(e contract.Entry, mask decisionlog.Mask) *Decision {
 	return d
 }
 
-// Record is the decision as the decision log has it, as far as that is needed to ask again.
+// Record returns the decision as a record of the decision log, with the fields that a replay needs.
 func (d *Decision) Record() *decisionlog.Record {
 	r := decisionlog.RecordOf(contract.Entry{Time: d.Time, Application: d.Application, Decision: d.Decision, Question: d.Question}, nil, 0)
 	r.Facts = d.Facts
 	return &r
 }
 
-func (d *Decision) repeats(last *Decision) bool {
+// hasSameOutcome reports whether both decisions have the same step, verdict and reason codes.
+func (d *Decision) hasSameOutcome(last *Decision) bool {
 	return d.Step == last.Step && d.Verdict == last.Verdict &&
 		slices.EqualFunc(d.Reasons, last.Reasons, func(a, b decision.Reason) bool { return a.Code == b.Code })
 }
@@ -64,13 +66,13 @@ func (d *Decision) repeats(last *Decision) bool {
 // Estimates of the heap that a part takes beside its texts, in bytes.
 const (
 	decisionBytes = 800
-	questionBytes = 2500
+	inputBytes    = 2500
 	entryBytes    = 100
 	numberBytes   = 8
 )
 
-// size estimates the heap that the decision holds on to. What the questions of one request share counts for each.
-func (d *Decision) size() int {
+// estimatedBytes estimates the heap that the decision retains. Data that the inputs of one request share counts for each of them.
+func (d *Decision) estimatedBytes() int {
 	n := decisionBytes + len(d.Operation) + len(d.Set) + len(d.Pod)
 	for _, reasons := range [...][]decision.Reason{d.Reasons, d.Warnings} {
 		for _, r := range reasons {
@@ -87,7 +89,7 @@ func (d *Decision) size() int {
 		n += entryBytes + len(f.Path) + len(f.Value)
 	}
 	if q := d.Question; q != nil {
-		n += questionBytes + entryBytes*(2*len(q.InFlight)+len(q.Application.Sets)+len(q.Disabled))
+		n += inputBytes + entryBytes*(2*len(q.InFlight)+len(q.Application.Sets)+len(q.Disabled))
 		if q.History != nil {
 			n += numberBytes * len(q.History.Approved)
 		}

@@ -14,21 +14,21 @@ import (
 	"assent.dev/assent/acm/internal/process/await"
 )
 
-// Deps are what an Evaluator works with. All but DrainUnseenAfter are needed.
+// Deps are the dependencies and settings of an Evaluator. All but DrainUnseenAfter are required.
 type Deps struct {
 	Policies contract.Policies
 	Facts    contract.Facts
 	Clock    clock.PassiveClock
 	Log      contract.Log
-	// NewID gives a decision id that is unique for ever.
+	// NewID returns a decision id that is never used again.
 	NewID func() string
-	// Notify tells whoever watches the application that asking again is worth it. It must not block.
+	// Notify signals the application's watchers that a new request may get another answer. It must not block.
 	Notify func(cause string)
 	// ExpiresAfter is how long an approval may be acted on, counted from the send of the request.
 	ExpiresAfter time.Duration
-	// BatchBudget bounds the evaluations of one request; what is left over is deferred.
+	// BatchBudget bounds the evaluations of one request. The remaining steps are deferred.
 	BatchBudget time.Duration
-	// DrainUnseenAfter is how long an application's members must be unseen before missing facts stop holding its drains. 0 is never.
+	// DrainUnseenAfter is how long an application's members must be unseen before missing facts stop blocking its drains. 0 is never.
 	DrainUnseenAfter time.Duration
 }
 
@@ -41,127 +41,132 @@ const (
 // Evaluator decides for one application. Safe for concurrent use: requests are taken one after the other.
 type Evaluator struct {
 	Deps
-	// turn holds one token: whoever has it decides.
+	// turn is a lock with one token, so that waiting for it can end with a context.
 	turn chan struct{}
 
-	// The following belong to whoever has the turn. All are caches: an evaluator without them approves nothing that this one would not.
-	last *decision.State
+	// The following are guarded by turn. All are caches: an evaluator without them approves nothing that this one would not.
+	lastRequest *decision.State
 	// collected is the manifest whose collectors run.
 	collected contract.Manifest
-	// reservations are those of the last answer, for previews and for people.
+	// reservations are those of the last answer. Previews and Inspect read them.
 	reservations []decision.Reservation
-	observed     observed
+	observed     observedHistory
 	flight       flightTracker
 	view         *decision.View
 	unasked      decision.Unasked
 	cached       map[decision.Step]*cachedResult
-	before       situation
-	// round numbers the rounds in which every step is evaluated once. One takes several requests when they are cut by the time.
+	previous     situation
+	// round numbers the rounds in which every step is evaluated once. A round takes several requests if they run out of time.
 	round int
-	cut   bool
-	// said is what every live step was last told; forced are the overrides that are logged.
-	said   map[decision.Step]decision.Decision
-	forced map[string]bool
-	// based is the snapshot that the last answer was made from; nil when no fact would have changed it.
-	based *facts.Snapshot
+	// timedOut is true if the last request ran out of time.
+	timedOut bool
+	// lastDecisions has the last decision of every live step.
+	lastDecisions map[decision.Step]decision.Decision
+	// loggedOverrides has the decision ids of the overrides that are already logged.
+	loggedOverrides map[string]bool
+	// answeredFrom is the snapshot that the last answer was based on. It is nil if no fact could have changed that answer.
+	answeredFrom *facts.Snapshot
 
-	notifying sync.Mutex
-	waiting   *waiting
+	notifyMu sync.Mutex
+	deferred *deferredAnswer
 
-	refusing sync.Mutex
+	refuseMu sync.Mutex
 	refused  map[decision.Step]decision.Decision
 }
 
-// New makes an evaluator.
+// New returns an evaluator with empty caches.
 func New(d Deps) *Evaluator {
 	return &Evaluator{Deps: d, turn: make(chan struct{}, 1)}
 }
 
-// Evaluate answers every waiting instance of a request. It never fails: what goes wrong is a
-// deferred decision with its reason. The answer is given before ctx ends, if evaluation heeds it.
+// Evaluate decides every waiting instance of a request. It never fails: any fault becomes a deferred decision with its reason. It returns
+// before ctx ends, as long as the policy's evaluation honors ctx.
 func (ev *Evaluator) Evaluate(ctx context.Context, s *decision.State) decision.Answer {
 	growStack(false)
 	if !await.Token(ctx, ev.turn) {
-		return ev.refuse(s, &decision.SystemError{
+		return ev.deferAll(s, &decision.SystemError{
 			Code: decision.CodeACMTimeout, Message: "the request's deadline passed while an earlier request was being decided",
 		})
 	}
 	defer func() { <-ev.turn }()
 	if fault := s.Check(); fault != nil {
-		return ev.refuse(s, fault)
+		return ev.deferAll(s, fault)
 	}
-	ev.disarm()
+	ev.disarmNotification()
 	now := ev.Clock.Now()
 	ev.logForced(s, now)
-	answer := ev.decide(ctx, s, now)
-	ev.remember(s, answer.Decisions)
-	ev.arm(s, answer)
+	answer := ev.decideRequest(ctx, s, now)
+	ev.rememberDecisions(s, answer.Decisions)
+	ev.armNotification(s, answer)
 	return answer
 }
 
-// decide makes the answer to a sound request.
-func (ev *Evaluator) decide(ctx context.Context, s *decision.State, now time.Time) decision.Answer {
+// decideRequest returns the answer to a valid request. The caller holds the turn.
+func (ev *Evaluator) decideRequest(ctx context.Context, s *decision.State, now time.Time) decision.Answer {
 	flight := decision.NewFlight(s, now, ev.ExpiresAfter)
-	ev.based, ev.reservations = nil, flight.Reservations()
+	ev.answeredFrom = nil
+	ev.reservations = flight.Reservations()
 	policy, fault := ev.Policies.Policy(s.Application.Policy)
 	if fault != nil {
-		return ev.refuse(s, fault)
+		return ev.deferAll(s, fault)
 	}
-	ev.collect(policy.Manifest())
-	ev.based = ev.Facts.Apply(facts.Changes{At: decision.Unix(now), Expect: s.Expectations(), Settling: s.WithinMinReady()})
-	if ev.flight.observe(s, flight, now) {
+	ev.configureCollectors(policy.Manifest())
+	ev.answeredFrom = ev.Facts.Apply(facts.Changes{At: decision.Unix(now), Expect: s.Expectations(), Settling: s.WithinMinReady()})
+	if ev.flight.detectChange(s, flight, now) {
 		ev.Facts.Refresh()
 	}
-	ev.last = reopen(ev.complete(s, ev.based, flight, now), flight, policy.Revision(), now)
-	b := ev.newBatch(ctx, ev.last, policy, ev.based, flight, now)
+	ev.lastRequest = reopenDenials(ev.completeRequest(s, ev.answeredFrom, flight, now), flight, policy.Revision(), now)
+	b := ev.newBatch(ctx, ev.lastRequest, policy, ev.answeredFrom, flight, now)
 	b.tooNew = s.Session.TooNew(ev.ExpiresAfter)
-	answer := decision.Answer{SessionID: s.Session.ID, RequestNumber: s.RequestNumber, Decisions: b.run(ctx)}
+	answer := decision.Answer{SessionID: s.Session.ID, RequestNumber: s.RequestNumber, Decisions: b.decideAll(ctx)}
 	ev.reservations = flight.Reservations()
 	return answer
 }
 
-// collect makes a manifest's collectors run, and stops others.
-func (ev *Evaluator) collect(m contract.Manifest) {
+// configureCollectors starts the collectors of a manifest, and stops all others.
+func (ev *Evaluator) configureCollectors(m contract.Manifest) {
 	ev.Facts.Configure(m)
 	ev.collected = m
 }
 
-// reopen makes those denied instances wait that are looked at again now, because the bundle, an override or the instance
-// changed: as denied ones they would count as nobody's peers, and a leader could go before the others are evaluated anew.
-func reopen(s *decision.State, flight *decision.Flight, revision string, now time.Time) *decision.State {
+// reopenDenials returns the state with each denied instance set to waiting if its denial token is outdated, because the bundle, an
+// override or the instance has changed. Denied instances count as nobody's peers, so otherwise a leader could go before they are
+// evaluated again. The given state is not changed.
+func reopenDenials(s *decision.State, flight *decision.Flight, revision string, now time.Time) *decision.State {
 	copied := false
 	for n := range s.Instances {
 		i := &s.Instances[n]
 		if i.State != decision.Denied || i.DenialToken == s.DenialToken(i, revision, now) {
 			continue
 		}
-		if held, _ := flight.Approved(i.Step); held == i.Step {
-			continue // it has its new answer
+		if approved, _ := flight.Approved(i.Step); approved == i.Step {
+			continue // the step has been approved since
 		}
 		if !copied {
 			c := *s
 			c.Instances = slices.Clone(s.Instances)
-			s, copied = &c, true
+			s = &c
+			copied = true
 		}
 		s.Instances[n].State = decision.Waiting
 	}
 	return s
 }
 
-// refuse answers every instance that waits with the system's defer. While the same stands against a step it is the same
-// decision and logged once.
-func (ev *Evaluator) refuse(s *decision.State, fault *decision.SystemError) decision.Answer {
+// deferAll defers every instance that is not in flight with the same fault. While a step's fault stays the same, its decision is reused
+// and logged once.
+func (ev *Evaluator) deferAll(s *decision.State, fault *decision.SystemError) decision.Answer {
 	a := decision.Answer{SessionID: s.Session.ID, RequestNumber: s.RequestNumber}
-	ev.refusing.Lock()
-	defer ev.refusing.Unlock()
+	ev.refuseMu.Lock()
+	defer ev.refuseMu.Unlock()
 	refused := make(map[decision.Step]decision.Decision, len(s.Instances))
 	for i := range s.Instances {
 		if s.Instances[i].State.InFlight() {
 			continue
 		}
 		step := s.Instances[i].Step
-		d, stands := ev.refused[step]
-		if !stands || d.Reasons[0].Code != fault.Code || d.Reasons[0].Message != fault.Message {
+		d, known := ev.refused[step]
+		if !known || d.Reasons[0].Code != fault.Code || d.Reasons[0].Message != fault.Message {
 			d = decision.Decision{ID: ev.NewID(), Step: step, Judgement: decision.Failed(fault)}
 			ev.Log.Decided(contract.Entry{
 				Time: ev.Clock.Now(), Application: s.Application, Session: s.Session.ID, Request: s.RequestNumber, Key: s.Instances[i].Key, Decision: d,
@@ -174,14 +179,14 @@ func (ev *Evaluator) refuse(s *decision.State, fault *decision.SystemError) deci
 	return a
 }
 
-// Inspection is what tools may see of an evaluator.
+// Inspection is a read-only view of an evaluator, for tools.
 type Inspection struct {
 	Reservations []decision.Reservation
 	Facts        *facts.Snapshot
 	Changes      []facts.Change
 }
 
-// Inspect looks without changing anything; it waits for a running request.
+// Inspect returns the reservations and the facts, and changes nothing. It waits for a running request.
 func (ev *Evaluator) Inspect(ctx context.Context) (Inspection, error) {
 	if !await.Token(ctx, ev.turn) {
 		return Inspection{}, ctx.Err()

@@ -11,68 +11,73 @@ const (
 	CauseBundle = "bundle"
 )
 
-// waiting is what the last answer left undecided, and on what it was based.
-type waiting struct {
+// deferredAnswer describes the facts on which the last answer deferred a step.
+type deferredAnswer struct {
 	content uint64
 	status  string
 	fresh   *freshness
 }
 
-// disarm stops notifying while a request is being decided.
-func (ev *Evaluator) disarm() {
-	ev.notifying.Lock()
-	defer ev.notifying.Unlock()
-	ev.waiting = nil
+// disarmNotification stops notifications while a request is being decided.
+func (ev *Evaluator) disarmNotification() {
+	ev.notifyMu.Lock()
+	defer ev.notifyMu.Unlock()
+	ev.deferred = nil
 }
 
-// arm asks for a notification once facts change, if the answer left anybody waiting and facts could change it: not while a new
-// leader waits for old approvals to run out, nor without a bundle.
-func (ev *Evaluator) arm(s *decision.State, a decision.Answer) {
-	if ev.based == nil {
+// armNotification requests one notification for when the facts change, if the answer deferred a step and facts could change that. They
+// cannot while there is no bundle, or while a new leader waits for old approvals to expire.
+func (ev *Evaluator) armNotification(s *decision.State, a decision.Answer) {
+	if ev.answeredFrom == nil {
 		return
 	}
 	deferred := false
 	for i := range a.Decisions {
-		deferred = deferred || a.Decisions[i].Verdict == decision.Defer && a.Decisions[i].Reasons[0].Code != decision.CodeSessionNew
+		d := &a.Decisions[i]
+		if d.Verdict == decision.Defer && d.Reasons[0].Code != decision.CodeSessionNew {
+			deferred = true
+			break
+		}
 	}
 	if !deferred {
 		return
 	}
-	w := &waiting{content: ev.based.Content()}
+	w := &deferredAnswer{content: ev.answeredFrom.Content()}
 	if policy, fault := ev.Policies.Policy(s.Application.Policy); fault == nil {
-		fresh := newFreshness(policy.Manifest(), s, ev.based, ev.flight.changedAt, ev.Clock.Now())
+		fresh := newFreshness(policy.Manifest(), s, ev.answeredFrom, ev.flight.changedAt, ev.Clock.Now())
 		w.fresh = &fresh
-		w.status = fresh.status(ev.based)
+		w.status = fresh.faultSummary(ev.answeredFrom)
 	}
-	ev.notifying.Lock()
-	ev.waiting = w
-	ev.notifying.Unlock()
+	ev.notifyMu.Lock()
+	ev.deferred = w
+	ev.notifyMu.Unlock()
 	ev.Published(ev.Facts.Snapshot())
 }
 
-// Published takes note of a newer snapshot and notifies when a deferred instance may fare better now:
-// at most once until the next request.
+// Published is called with each new snapshot. It notifies if a deferred step may now get another decision, at most once until the next
+// request.
 func (ev *Evaluator) Published(s *facts.Snapshot) {
-	ev.notifying.Lock()
-	w := ev.waiting
-	if w == nil || s.Content() == w.content && !w.opened(s, ev) {
-		ev.notifying.Unlock()
+	ev.notifyMu.Lock()
+	w := ev.deferred
+	changed := w != nil && (s.Content() != w.content || w.freshnessChanged(s, ev))
+	if !changed {
+		ev.notifyMu.Unlock()
 		return
 	}
-	ev.waiting = nil
-	ev.notifying.Unlock()
+	ev.deferred = nil
+	ev.notifyMu.Unlock()
 	ev.Notify(CauseFacts)
 }
 
-// opened says whether a gate stands otherwise than when the answer was given.
-func (w *waiting) opened(s *facts.Snapshot, ev *Evaluator) bool {
+// freshnessChanged reports whether the collectors' faults differ from those at the time of the answer.
+func (w *deferredAnswer) freshnessChanged(s *facts.Snapshot, ev *Evaluator) bool {
 	if w.fresh == nil {
 		return false
 	}
 	fresh := *w.fresh
 	fresh.now = ev.Clock.Now()
-	return fresh.status(s) != w.status
+	return fresh.faultSummary(s) != w.status
 }
 
-// BundleChanged notifies: another revision, or a bundle error that came or went.
+// BundleChanged notifies the watchers of a new revision, or of a bundle error that began or ended.
 func (ev *Evaluator) BundleChanged() { ev.Notify(CauseBundle) }

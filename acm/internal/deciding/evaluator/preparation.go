@@ -8,10 +8,10 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// needsRequest is a policy's defer with needs. Whether they are asked for is known only after all approvals of the request.
+// needsRequest is a policy's defer with needs. Whether the needs are passed on is known only after all approvals of the request.
 type needsRequest struct {
 	entry contract.Entry
-	// logged: the decision was given. withheld is why it had no needs then; empty if it had them.
+	// logged is true once the decision was given. withheld is why it had no needs then, or empty if it had them.
 	logged   bool
 	withheld string
 }
@@ -23,30 +23,37 @@ type candidate struct {
 	answer   *decision.Decision
 }
 
-// takesPlace says whether a step wants a place among the pods that prepare. Where several may, one whose needs are met keeps
-// its place while it waits for its turn.
-func takesPlace(i *decision.Instance, j decision.Judgement, o *decision.Options) bool {
-	return j.Verdict == decision.Defer && i.PreparationCounts() && (len(j.Needs) > 0 || len(i.Needs) > 0 && o.MaxPreparing() > 1)
+// countsAsPreparing reports whether a deferred step needs a place among the pods that prepare. Where several pods may prepare, a step
+// whose needs are met keeps its place while it waits for the cap.
+func countsAsPreparing(i *decision.Instance, j decision.Judgement, o *decision.Options) bool {
+	if j.Verdict != decision.Defer || !i.PreparationCounts() {
+		return false
+	}
+	if len(j.Needs) > 0 {
+		return true
+	}
+	return len(i.Needs) > 0 && o.MaxPreparing() > 1
 }
 
-// mayPrepare says whether a step behind a full cap is evaluated for its needs.
+// mayPrepare reports whether a step behind a full cap is evaluated for its needs. A step that does not prepare yet uses up one of
+// lookaheadLeft.
 func (b *batch) mayPrepare(i *decision.Instance) bool {
 	if len(i.Needs) > 0 {
 		return true
 	}
-	b.ahead--
-	return b.ahead >= 0
+	b.lookaheadLeft--
+	return b.lookaheadLeft >= 0
 }
 
-// admitPreparations lets as many steps have their needs as the caps allow. Steps that wait for nothing else come first, and the
-// others give way to them: a leader that goes last must not hold the place of the pods that it waits for.
+// admitPreparations passes on the needs of as many steps as the caps allow. Steps that wait only for their needs come first, and the
+// others yield to them: a leader that goes last must not take the place of the pods that it waits for.
 func (b *batch) admitPreparations(all []candidate) {
 	if len(all) == 0 {
 		return
 	}
-	count := decision.NewPreparations(b.questions.State, b.cap)
+	count := decision.NewPreparations(b.inputs.State, b.cap)
 	var hindered []candidate
-	// refused is the first step that only has needs and finds no room. admitted are those that do, by pod.
+	// Among the steps that wait only for their needs, refused is the first that finds no room. admitted are those that find room, by pod.
 	var refused *decision.Instance
 	admitted := map[string]*decision.Instance{}
 	for _, c := range all {
@@ -60,19 +67,20 @@ func (b *batch) admitPreparations(all []candidate) {
 		} else if refused == nil {
 			refused = c.instance
 		}
-		b.settle(c, why)
+		b.finishPreparation(c, why)
 	}
 	for _, c := range hindered {
 		if first := cmp.Or(admitted[c.instance.Pod], refused); first != nil {
-			b.settle(c, fmt.Sprintf("not asked to prepare yet: the %s of %s waits for nothing else, and prepares first", first.Type, first.Pod))
+			b.finishPreparation(c, fmt.Sprintf("not asked to prepare yet: the %s of %s waits for nothing else, and prepares first", first.Type, first.Pod))
 		} else {
-			b.settle(c, count.Admit(c.instance, c.answer.MaxPreparing))
+			b.finishPreparation(c, count.Admit(c.instance, c.answer.MaxPreparing))
 		}
 	}
 }
 
-// settle gives the decision, with its needs unless they are withheld. An unchanged decision is logged once.
-func (b *batch) settle(c candidate, withheld string) {
+// finishPreparation sets and logs a candidate's decision. If withheld is not empty, it is the reason why the needs are left out. An
+// unchanged decision is logged once.
+func (b *batch) finishPreparation(c candidate, withheld string) {
 	w := c.result.needsRequest
 	if w.logged && w.withheld == withheld {
 		return
@@ -84,7 +92,9 @@ func (b *batch) settle(c candidate, withheld string) {
 	if withheld != "" {
 		e.Decision.Judgement = e.Decision.Withheld(withheld)
 	}
-	w.logged, w.withheld = true, withheld
-	c.result.decision, *c.answer = e.Decision, e.Decision
-	b.log(c.instance, e)
+	w.logged = true
+	w.withheld = withheld
+	c.result.decision = e.Decision
+	*c.answer = e.Decision
+	b.logDecision(c.instance, e)
 }

@@ -14,19 +14,19 @@ import (
 	"assent.dev/assent/acm/internal/process/await"
 )
 
-// Query asks about steps that nobody has asked for yet: of the named pods, or of all on a node or in a zone.
+// Query selects the steps of a preview: those of the named pods, or of all pods on a node or in a zone.
 type Query struct {
 	Application decision.ApplicationRef
 	Type        decision.Type
-	// Stage is empty for the type's first, and Cause for none.
+	// Stage is empty for the type's first stage. Cause may be empty.
 	Stage      decision.Stage
 	Cause      string
 	Pods       []string
 	Node, Zone string
 	// Updates are by pod.
 	Updates map[string]Update
-	// Own says that an operator has named this policy for the application. Only such a policy may start collectors: they
-	// send the application's credentials wherever the bundle says.
+	// Own is true if an operator has named this policy for the application. Only such a policy may start collectors: they send the
+	// application's credentials wherever the bundle says.
 	Own bool
 	// Background previews repeat for every idle application, and are not logged: they would drown the real decisions.
 	Background bool
@@ -39,27 +39,26 @@ type Update struct {
 	Rollback                 bool
 }
 
-// Preview answers as Evaluate would, each step as if the approved ones before it were in flight,
-// and reserves nothing. What the operator last reported is what it builds on; before the first
-// request the sets are taken from the pods. The error is why nothing could be evaluated, whichever steps
-// are asked about: the answer then has a decision only for those pods that are named or known.
+// Preview decides steps as Evaluate would, each as if the approved ones before it were in flight, and reserves nothing. It builds on the
+// operator's last request. Before the first request, it derives the sets from the pods.
+// The error is a fault that prevents any evaluation. The answer then has decisions only for the pods that are named or known.
 func (ev *Evaluator) Preview(ctx context.Context, q Query) (decision.Answer, *decision.SystemError) {
 	policy, fault := ev.Policies.Policy(q.Application.Policy)
 	if !await.Token(ctx, ev.turn) {
 		return decision.Answer{}, nil
 	}
-	// The copy evaluates, so that no request of the operator waits for a preview.
-	quiet := func() *Evaluator {
+	// A copy evaluates, so that no request of the operator waits for a preview.
+	previewer := func() *Evaluator {
 		defer func() { <-ev.turn }()
 		if fault == nil && q.Own {
-			ev.collect(policy.Manifest())
+			ev.configureCollectors(policy.Manifest())
 		}
-		return ev.quiet()
+		return ev.copyForPreview()
 	}()
 	if q.Background {
-		quiet.Log = noLog{}
+		previewer.Log = noLog{}
 	}
-	return quiet.preview(ctx, q, policy, fault)
+	return previewer.decidePreview(ctx, q, policy, fault)
 }
 
 // PreviewOnce is Preview for an application for which nothing is collected. It reads the pods, starts no collector and
@@ -69,29 +68,30 @@ func PreviewOnce(ctx context.Context, d Deps, q Query) (decision.Answer, *decisi
 	ev := New(d)
 	policy, fault := d.Policies.Policy(q.Application.Policy)
 	if fault == nil {
-		ev.collect(contract.Manifest{Groups: policy.Manifest().Groups})
+		ev.configureCollectors(contract.Manifest{Groups: policy.Manifest().Groups})
 	}
-	return ev.preview(ctx, q, policy, fault)
+	return ev.decidePreview(ctx, q, policy, fault)
 }
 
-// preview needs an evaluator of its own. The fault is that of looking up the policy.
-func (ev *Evaluator) preview(ctx context.Context, q Query, policy contract.Policy, fault *decision.SystemError) (decision.Answer, *decision.SystemError) {
+// decidePreview evaluates the query. It changes ev, so ev must be a copy or new. fault is the error of looking up the policy, or nil.
+func (ev *Evaluator) decidePreview(ctx context.Context, q Query, policy contract.Policy, fault *decision.SystemError) (decision.Answer, *decision.SystemError) {
 	snapshot := ev.Facts.Snapshot()
 	if fault == nil {
 		snapshot, fault = ev.factsFor(q.Application.Policy, policy.Manifest(), snapshot)
 	}
-	s, now := ev.supposed(q, snapshot), ev.Clock.Now()
+	s := ev.previewRequest(q, snapshot)
+	now := ev.Clock.Now()
 	if fault != nil {
-		s.Instances = append(s.Instances, unseen(q, snapshot)...)
-		return ev.refuse(s, fault), fault
+		s.Instances = append(s.Instances, instancesOfUnknownPods(q, snapshot)...)
+		return ev.deferAll(s, fault), fault
 	}
 	flight := decision.NewFlight(s, now, ev.ExpiresAfter)
-	b := ev.newBatch(ctx, ev.complete(s, snapshot, flight, now), policy, snapshot, flight, now)
+	b := ev.newBatch(ctx, ev.completeRequest(s, snapshot, flight, now), policy, snapshot, flight, now)
 	b.locked = maps.Clone(flight.Steps())
-	return decision.Answer{Decisions: b.run(ctx)}, nil
+	return decision.Answer{Decisions: b.decideAll(ctx)}, nil
 }
 
-// factsFor gives the facts as a policy would see them if it decided, or says why those that are collected will not do.
+// factsFor returns the facts that a policy would see if it were in force, or a fault if the collected facts are not enough for it.
 func (ev *Evaluator) factsFor(policy string, wants contract.Manifest, all *facts.Snapshot) (*facts.Snapshot, *decision.SystemError) {
 	if lacking := ev.collected.Lacks(wants); len(lacking) > 0 {
 		return all, &decision.SystemError{Code: decision.CodeFactsMissing, Message: fmt.Sprintf(
@@ -114,32 +114,34 @@ func (ev *Evaluator) factsFor(policy string, wants contract.Manifest, all *facts
 	return all, nil
 }
 
-// podsKnown says whether a pod that the snapshot does not have is none of the application's. Before the first facts, and
-// where nobody collects any, it has none at all.
+// podsKnown reports whether the snapshot's list of pods is complete. It is empty before the first facts, and where nothing is collected.
 func podsKnown(snapshot *facts.Snapshot) bool {
 	return snapshot.Pods().Len() > 0 || snapshot.Collectors()[facts.Kubernetes].Delivered()
 }
 
-// unseen are the steps of those named pods that the snapshot does not have.
-func unseen(q Query, snapshot *facts.Snapshot) []decision.Instance {
+// instancesOfUnknownPods returns an instance for each pod that the query names and the snapshot lacks.
+func instancesOfUnknownPods(q Query, snapshot *facts.Snapshot) []decision.Instance {
 	var instances []decision.Instance
 	for _, name := range q.Pods {
 		if snapshot.Pods().Get(name) == nil {
 			instances = append(instances, decision.Instance{
-				Step: decision.Step{Operation: "preview", Type: q.Type, Stage: q.stage(), Pod: name}, State: decision.Waiting,
+				Step: decision.Step{Operation: "preview", Type: q.Type, Stage: q.stageOrFirst(), Pod: name}, State: decision.Waiting,
 			})
 		}
 	}
 	return instances
 }
 
-// quiet is a copy for one preview, with a log that says so. It shares only what requests replace and never change.
-// The caller has the turn.
-func (ev *Evaluator) quiet() *Evaluator {
+// copyForPreview returns a copy whose log marks its entries as previews. The copy shares only values that requests replace and never
+// change. The caller holds the turn.
+func (ev *Evaluator) copyForPreview() *Evaluator {
 	deps := ev.Deps
 	deps.Log = previewLog{ev.Log}
 	q := New(deps)
-	q.last, q.reservations, q.collected, q.flight.changedAt = ev.last, ev.reservations, ev.collected, ev.flight.changedAt
+	q.lastRequest = ev.lastRequest
+	q.reservations = ev.reservations
+	q.collected = ev.collected
+	q.flight.changedAt = ev.flight.changedAt
 	return q
 }
 
@@ -156,11 +158,11 @@ func (l previewLog) Decided(e contract.Entry) {
 	l.Log.Decided(e)
 }
 
-// supposed is the last request with what waits exchanged for the steps asked about.
-func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State {
+// previewRequest returns the last request, with its waiting steps replaced by the steps of the query.
+func (ev *Evaluator) previewRequest(q Query, snapshot *facts.Snapshot) *decision.State {
 	var s *decision.State
-	if ev.last != nil {
-		s = new(*ev.last)
+	if ev.lastRequest != nil {
+		s = new(*ev.lastRequest)
 	} else {
 		s = stateOfPods(q.Application, snapshot)
 	}
@@ -172,21 +174,25 @@ func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State
 	}
 	now := ev.Clock.Now()
 	for name, p := range snapshot.Pods().All() {
-		if !(slices.Contains(q.Pods, name) || q.Node != "" && p.Node == q.Node || q.Zone != "" && p.Zone == q.Zone) {
+		if !q.selectsPod(name, p) {
 			continue
 		}
 		u := q.Updates[name]
 		instances = append(instances, decision.Instance{
 			Step: decision.Step{
-				Operation: "preview", Type: q.Type, Stage: q.stage(), Set: p.Set, Pod: name, Index: p.Index, Incarnation: p.Incarnation,
+				Operation: "preview", Type: q.Type, Stage: q.stageOrFirst(), Set: p.Set, Pod: name, Index: p.Index, Incarnation: p.Incarnation,
 			},
 			State: decision.Waiting, WaitingSince: now, RevisionFrom: cmp.Or(u.RevisionFrom, p.Revision), RevisionTo: u.RevisionTo,
 			ImagesFrom: u.ImagesFrom, ImagesTo: u.ImagesTo, Rollback: u.Rollback,
-			Cause: q.Cause, DeletesData: q.Type == decision.Swap && q.stage() == decision.StageRemove,
+			Cause: q.Cause, DeletesData: q.Type == decision.Swap && q.stageOrFirst() == decision.StageRemove,
 		})
 	}
 	// The operator's caps are of its last request, which may be long ago.
-	s.Instances, s.Application, s.Caps, s.Holding, s.Backlog = instances, q.Application, nil, nil, nil
+	s.Instances = instances
+	s.Application = q.Application
+	s.Caps = nil
+	s.Holding = nil
+	s.Backlog = nil
 	for _, r := range ev.reservations {
 		if r.OutcomeUnknown || now.Before(r.ExpiresAt) {
 			s.Holding = append(s.Holding, r.Holding)
@@ -195,7 +201,15 @@ func (ev *Evaluator) supposed(q Query, snapshot *facts.Snapshot) *decision.State
 	return s
 }
 
-func (q Query) stage() decision.Stage {
+// selectsPod reports whether the query names the pod, its node or its zone.
+func (q Query) selectsPod(name string, p *facts.Pod) bool {
+	onNode := q.Node != "" && p.Node == q.Node
+	inZone := q.Zone != "" && p.Zone == q.Zone
+	return slices.Contains(q.Pods, name) || onNode || inZone
+}
+
+// stageOrFirst returns the query's stage, or else the first stage of its type.
+func (q Query) stageOrFirst() decision.Stage {
 	if q.Stage != "" {
 		return q.Stage
 	}
@@ -205,7 +219,8 @@ func (q Query) stage() decision.Stage {
 	return decision.StageRemove
 }
 
-// stateOfPods supposes that what is there should be there, and that one pod of each set may be down.
+// stateOfPods derives a request from the pods alone. It assumes that each existing pod is wanted, and that one pod of each set may be
+// down.
 func stateOfPods(a decision.ApplicationRef, snapshot *facts.Snapshot) *decision.State {
 	s := &decision.State{Application: a, MaxUnavailable: 1}
 	at := map[string]int{}

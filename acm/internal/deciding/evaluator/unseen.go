@@ -8,38 +8,38 @@ import (
 	"assent.dev/assent/acm/internal/policies/judge"
 )
 
-// unseenDrain reports whether the step is a drain that missing facts about the members may no longer hold. It returns the collectors that
-// fail. The operator's record tells for how long the members have been unseen, and this ACM's own facts have to confirm that they still are.
+// unseenDrain reports whether the step is a drain that missing facts about the members may no longer block, and returns the failing
+// collectors. The operator's record has how long the members have been unseen. This ACM's own facts must confirm that they still are.
 func (b *batch) unseenDrain(i *decision.Instance) (failing []string, unseen bool) {
 	bound, _ := b.policy.(judge.Bound)
-	if bound.Observe || !b.questions.State.DrainsUnseen(i, b.DrainUnseenAfter, b.questions.Now) {
+	if bound.Observe || !b.inputs.State.DrainsUnseen(i, b.DrainUnseenAfter, b.inputs.Now) {
 		return nil, false
 	}
 	for _, name := range b.fresh.collectors {
-		fault := b.fresh.fault(name, b.snapshot, true)
+		fault := b.fresh.collectorFault(name, b.snapshot, true)
 		if fault == nil {
 			continue
 		}
-		coming := fault.Code == decision.CodeFactsBehind || b.snapshot.Collectors()[name] == nil
-		if coming || !judge.ReadsMembers(b.fresh.manifest.Collectors[name]) {
+		beingCollected := fault.Code == decision.CodeFactsBehind || b.snapshot.Collectors()[name] == nil
+		if beingCollected || !judge.ReadsMembers(b.fresh.manifest.Collectors[name]) {
 			return nil, false
 		}
 		failing = append(failing, name)
 	}
-	at := b.seenWithout(failing)
+	at := b.factsWithout(failing)
 	if !judge.NoMemberSeen(b.fresh.manifest, at.snapshot) {
 		return nil, false
 	}
-	b.questions.View = at.view
-	return failing, !b.questions.Derive(i).HoldsUnseen(b.questions.State, b.snapshot)
+	b.inputs.View = at.view
+	return failing, !b.inputs.Derive(i).HoldsUnseen(b.inputs.State, b.snapshot)
 }
 
-// waive returns the input and the facts for an unseen drain, or nil if the usual ones decide. gated is true if a failing collector would
-// have deferred the step.
+// waiveMissingFacts returns the input and the facts for an unseen drain. The input is nil if the usual ones decide. gated is true if a
+// failing collector would have deferred the step.
 //
-// Rules count a silent member as one that is down, so quorum.lost would look like a known objection. Without any facts about members,
-// the same rules say that they do not know.
-func (b *batch) waive(ctx context.Context, i *decision.Instance, usual *decision.Question, at seen, gated bool) (*decision.Question, seen) {
+// Rules count a member that does not answer as down, so quorum.lost would look like a known objection. Without any facts about members,
+// the same rules report that the facts are unknown.
+func (b *batch) waiveMissingFacts(ctx context.Context, i *decision.Instance, usual *decision.Question, at factsView, gated bool) (*decision.Question, factsView) {
 	may, approves := judge.MayWaive(ctx, b.policy, usual, at.snapshot)
 	needsNoWaiver := approves && !gated
 	if !may || needsNoWaiver {
@@ -47,7 +47,7 @@ func (b *batch) waive(ctx context.Context, i *decision.Instance, usual *decision
 	}
 	ofSystem := slices.DeleteFunc(slices.Clone(b.fresh.collectors), func(name string) bool { return !b.fresh.manifest.Collectors[name].OfSystem })
 	snapshot := at.snapshot.Without(ofSystem...).WithoutMembers()
-	blind := seen{snapshot, decision.NewView(snapshot, b.view)}
-	b.questions.View = blind.view
-	return judge.WaiveUnknown(ctx, b.policy, b.questions.Derive(i), snapshot), blind
+	blind := factsView{snapshot, decision.NewView(snapshot, b.view)}
+	b.inputs.View = blind.view
+	return judge.WaiveUnknown(ctx, b.policy, b.inputs.Derive(i), snapshot), blind
 }

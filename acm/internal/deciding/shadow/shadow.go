@@ -1,5 +1,5 @@
-// Package shadow asks candidate bundles what was decided, and tells where they would have decided otherwise. Nobody acts on
-// what a candidate says, and nobody waits for it.
+// Package shadow evaluates candidate bundles on the inputs of real decisions, and reports where they would have decided otherwise.
+// Nothing acts on a candidate's verdict, and nothing waits for it.
 package shadow
 
 import (
@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// Delay is how long after a decision its question is asked again: the answer has left by then.
+	// Delay is how long after a decision the candidate is evaluated. The real answer has been sent by then.
 	Delay = 2 * time.Second
-	// queueSize is how many questions may wait. They share the facts that they are about.
+	// queueSize is how many decisions may wait for a comparison. They share their snapshots of the facts.
 	queueSize = 1024
 )
 
@@ -33,16 +33,17 @@ const (
 const (
 	Same      = "same"
 	Different = "different"
-	// Unknown: the candidate wants other collectors or groups than the bundle in force.
+	// Unknown is the result if the candidate declares other collectors or groups than the bundle in force.
 	Unknown = "unknown"
-	// Dropped: too many questions were waiting.
+	// Dropped is the result if the queue was full.
 	Dropped = "dropped"
 )
 
-// maxDisagreements of an application are kept for people to look at, and maxApplications have a record.
 const (
+	// maxDisagreements is how many of an application's disagreements are kept for display.
 	maxDisagreements = 20
-	maxApplications  = 10_000
+	// maxApplications is how many applications have a record.
+	maxApplications = 10_000
 )
 
 // Candidates are the bundles that do not decide.
@@ -51,7 +52,7 @@ type Candidates interface {
 	Statuses() []bundle.Status
 }
 
-// Shadow is an contract.Log that compares. Safe for concurrent use.
+// Shadow is a contract.Log that compares each decision with a candidate bundle's. Safe for concurrent use.
 type Shadow struct {
 	candidates Candidates
 	clock      clock.WithTicker
@@ -63,7 +64,7 @@ type Shadow struct {
 	records map[decision.ApplicationRef]*acmv1.Candidate
 }
 
-// New makes a shadow of what is decided; Run compares.
+// New returns a Shadow. It compares nothing until Run is called.
 func New(candidates Candidates, c clock.WithTicker, log logr.Logger) *Shadow {
 	return &Shadow{
 		candidates: candidates, clock: c, log: log, queue: make(chan contract.Entry, queueSize), records: map[decision.ApplicationRef]*acmv1.Candidate{},
@@ -74,7 +75,7 @@ func New(candidates Candidates, c clock.WithTicker, log logr.Logger) *Shadow {
 	}
 }
 
-// Decided takes note of a decision that a policy made; it never blocks.
+// Decided queues a policy's decision for comparison. It never blocks.
 func (s *Shadow) Decided(e contract.Entry) {
 	if e.Question == nil || e.Preview || e.Manifest.Team != nil { // a candidate is for the bundle, and not for a Policy of its name
 		return
@@ -86,11 +87,11 @@ func (s *Shadow) Decided(e contract.Entry) {
 	select {
 	case s.queue <- e:
 	default:
-		s.note(e, candidate, Dropped, nil)
+		s.recordResult(e, candidate, Dropped, nil)
 	}
 }
 
-// Run compares until ctx ends.
+// Run compares the queued decisions until ctx ends.
 func (s *Shadow) Run(ctx context.Context) error {
 	for {
 		select {
@@ -100,12 +101,13 @@ func (s *Shadow) Run(ctx context.Context) error {
 			if left := Delay - s.clock.Since(e.Time); left > 0 && !await.Sleep(ctx, s.clock, left) {
 				return nil
 			}
-			s.compare(ctx, e)
+			s.compareWithCandidate(ctx, e)
 		}
 	}
 }
 
-func (s *Shadow) compare(ctx context.Context, e contract.Entry) {
+// compareWithCandidate evaluates the candidate on the entry's input, and records whether it decides the same.
+func (s *Shadow) compareWithCandidate(ctx context.Context, e contract.Entry) {
 	candidate, missing := s.candidates.Policy(e.Application.Policy)
 	if missing != nil {
 		return
@@ -113,27 +115,28 @@ func (s *Shadow) compare(ctx context.Context, e contract.Entry) {
 	log := s.log.WithValues("policy", e.Application.Policy, "candidate", candidate.Revision(), "inForce", e.Decision.BundleRevision)
 	if why := candidate.Manifest().Differs(e.Manifest); why != "" {
 		log.V(1).Info("candidate cannot be compared", "why", why)
-		s.note(e, candidate, Unknown, nil)
+		s.recordResult(e, candidate, Unknown, nil)
 		return
 	}
 	var other decision.Decision
 	other.Judgement, other.Parameters = judge.Again(ctx, candidate, e.Question, e.Facts, e.Decision.Reasons)
-	did, would := decisionlog.DecisionOf(e.Decision), decisionlog.DecisionOf(other)
+	did := decisionlog.DecisionOf(e.Decision)
+	would := decisionlog.DecisionOf(other)
 	if did.Summary() == would.Summary() {
-		s.note(e, candidate, Same, nil)
+		s.recordResult(e, candidate, Same, nil)
 		return
 	}
 	log.Info("candidate would have decided otherwise", "namespace", e.Application.Namespace, "application", e.Application.Name,
 		"decision", e.Decision.ID, "operation", e.Decision.Operation, "pod", e.Decision.Pod, "did", did.Summary(), "would", would.Summary())
-	s.note(e, candidate, Different, &acmv1.Disagreement{
+	s.recordResult(e, candidate, Different, &acmv1.Disagreement{
 		Time: timestamppb.New(e.Time), DecisionId: e.Decision.ID, Operation: e.Decision.Operation, Pod: e.Decision.Pod,
 		Did: did.Summary(), Would: would.Summary(),
 	})
 }
 
-// note counts a result, for the application and in the metric. The metric is the last to change: whoever sees a difference there
-// finds it in the log and in the record.
-func (s *Shadow) note(e contract.Entry, candidate contract.Policy, result string, d *acmv1.Disagreement) {
+// recordResult counts a result in the application's record and in the metric. The metric changes last, so a difference that shows there
+// is already in the log and in the record.
+func (s *Shadow) recordResult(e contract.Entry, candidate contract.Policy, result string, d *acmv1.Disagreement) {
 	defer s.compared.WithLabelValues(e.Application.Policy, result).Inc()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,7 +162,8 @@ func (s *Shadow) note(e contract.Entry, candidate contract.Policy, result string
 	}
 }
 
-// Candidate tells how a candidate did for an application; nil when there is none for its policy. A new revision begins to count anew.
+// Candidate returns the results of the candidate bundle for an application, or nil if its policy has no candidate. The counts restart
+// with each revision.
 func (s *Shadow) Candidate(a decision.ApplicationRef) *acmv1.Candidate {
 	for _, c := range s.candidates.Statuses() {
 		if c.Policy != a.Policy {
@@ -187,14 +191,14 @@ func (s *Shadow) Describe(ch chan<- *prometheus.Desc) {
 	ch <- infoDesc
 }
 
-// Collect gives the counts and the candidates.
+// Collect sends the counts, and one gauge for each candidate.
 func (s *Shadow) Collect(ch chan<- prometheus.Metric) {
 	s.compared.Collect(ch)
 	for _, c := range s.candidates.Statuses() {
-		taken := 1.0
+		valid := 1.0
 		if len(c.Problems) > 0 {
-			taken = 0
+			valid = 0
 		}
-		ch <- prometheus.MustNewConstMetric(infoDesc, prometheus.GaugeValue, taken, c.Policy, c.Revision)
+		ch <- prometheus.MustNewConstMetric(infoDesc, prometheus.GaugeValue, valid, c.Policy, c.Revision)
 	}
 }

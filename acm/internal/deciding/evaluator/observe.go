@@ -8,20 +8,23 @@ import (
 )
 
 // policyWithoutFacts returns the policy that answers although a collector has failed, or nil. Only mode Observe goes on then.
-// It too waits for facts that are on their way, and for those about pods: the platform's floor policy reads them.
+// It too waits for facts that are still being collected, and for facts about pods: the platform's floor policy reads them.
 func (b *batch) policyWithoutFacts(fault *decision.SystemError) contract.Policy {
 	bound, _ := b.policy.(judge.Bound)
+	if !bound.Observe {
+		return nil
+	}
 	collector, _ := fault.Details["collector"].(string)
-	if !bound.Observe || fault.Code == decision.CodeFactsBehind || b.snapshot.Collectors()[collector] == nil ||
-		b.fresh.fault(facts.Kubernetes, b.snapshot, true) != nil {
+	beingCollected := fault.Code == decision.CodeFactsBehind || b.snapshot.Collectors()[collector] == nil
+	if beingCollected || b.fresh.collectorFault(facts.Kubernetes, b.snapshot, true) != nil {
 		return nil
 	}
 	bound.Policy = judge.Failing{Fault: fault, Wants: bound.Policy.Manifest()}
 	return bound
 }
 
-// Follow makes the collectors those of the policy as it is now, or stops them if it is gone. So a Policy's credentials and
-// addresses end with the Policy, and not with the next request.
+// Follow reconfigures the collectors for the policy's current manifest, or stops them if the policy is gone. So a Policy's credentials
+// and addresses are no longer used once it is deleted, even before the next request.
 func (ev *Evaluator) Follow(name string) {
 	ev.turn <- struct{}{}
 	defer func() { <-ev.turn }()
@@ -29,5 +32,5 @@ func (ev *Evaluator) Follow(name string) {
 	if policy, fault := ev.Policies.Policy(name); fault == nil {
 		manifest = policy.Manifest()
 	}
-	ev.collect(manifest)
+	ev.configureCollectors(manifest)
 }
