@@ -192,7 +192,7 @@ func (b *batch) decideInstance(ctx context.Context, i *decision.Instance) *decis
 	if !b.Clock.Now().Before(b.deadline) || ctx.Err() != nil {
 		b.timedOut = true
 		return b.systemDefer(i, &decision.SystemError{
-			Code: decision.CodePolicyTimeout, Message: "the time for one request was spent before this pod's turn; the next one goes on here",
+			Code: decision.CodePolicyTimeout, Message: "the ACM ran out of time for this request before it evaluated this pod; the next request continues with it",
 		})
 	}
 	return b.evaluatePolicy(ctx, policy, i, basis, blocked)

@@ -164,7 +164,7 @@ func (f freshness) podsBehindOperator(snapshot *facts.Snapshot) *decision.System
 	case snapshot.Seen() < f.reported:
 		return newFactsFault(decision.CodeFactsBehind, name, "the operator has seen pods at resourceVersion %d, the ACM at %d", f.reported, snapshot.Seen())
 	case f.foreignPod != nil:
-		return newFactsFault(decision.CodeFactsBehind, name, "the operator sees pod %s with UID %s, and this ACM none of the operator's pods; if that stays, it looks at another cluster",
+		return newFactsFault(decision.CodeFactsBehind, name, "the operator sees pod %s with UID %s, but this ACM sees none of the operator's pods; if this persists, check that both use the same cluster",
 			f.foreignPod.Name, f.foreignPod.UID)
 	case f.late != nil && isOlderVersion(snapshot.Pods().Get(f.late.Name), f.late):
 		return newFactsFault(decision.CodeFactsBehind, name, "the operator has seen pod %s at resourceVersion %s, the ACM at %s",

@@ -99,7 +99,7 @@ func (ev *Evaluator) factsFor(policy string, wants contract.Manifest, all *facts
 	}
 	if !podsKnown(all) {
 		return all, &decision.SystemError{
-			Code: decision.CodeFactsMissing, Message: "this ACM has only begun to look at the application, and knows none of its pods yet; ask again in a few seconds",
+			Code: decision.CodeFactsMissing, Message: "this ACM has just started to watch the application, and has not listed its pods yet; try again in a few seconds",
 		}
 	}
 	var unwanted []string

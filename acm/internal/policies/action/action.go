@@ -45,7 +45,7 @@ func Run(ctx context.Context, spec *v1alpha1.PolicySpec, t Target, r *v1alpha1.A
 	// A call is only made if its undo can be built.
 	if declared.Undo != nil {
 		if err := t.checkPlaceholders(ctx, declared.Undo, r.Need); err != nil {
-			return "", fmt.Errorf("its undo: %w", err)
+			return "", fmt.Errorf("the call is not made, since its undo is invalid: %w", err)
 		}
 	}
 	return t.sendCall(ctx, &declared.Call, r.Need)
@@ -125,7 +125,7 @@ func (t Target) addressOf(pod string, c *v1alpha1.Call) (string, error) {
 	p := t.Pods[pod]
 	switch {
 	case p == nil || p.IP == "":
-		return "", fmt.Errorf("the need's subject %.80q is no running pod of %s", pod, t.Application.Name)
+		return "", fmt.Errorf("the need's subject %.80q is not a running pod of %s", pod, t.Application.Name)
 	case p.Unasked != "":
 		return "", errors.New(p.Unasked)
 	}

@@ -111,7 +111,7 @@ func TestRun(t *testing.T) {
 		"dot segment":         {`port: 80, path: "/a/{parameters.a}"`, `"a": ".."`, "", "cannot be part of a URL"},
 		"list in a URL":       {`port: 80, path: "/{parameters.a}"`, `"a": [1]`, "", "is a list or an object"},
 		"text in a host":      {`url: "http://{parameters.a}.x/"`, `"a": "pd.shop.svc/"`, "", "cannot be part of a host"},
-		"line in a header":    {`port: 80, path: /, headers: {X-Pod: "{parameters.a}"}`, `"a": "1\r\nB: 2"`, "", "is no header"},
+		"line in a header":    {`port: 80, path: /, headers: {X-Pod: "{parameters.a}"}`, `"a": "1\r\nB: 2"`, "", "is not a valid header"},
 		"text in a body":      {`port: 80, path: /, body: {a: ["x{parameters.a}"]}`, `"a": "\"{subject}"`, `POST / {"a":["x\"{subject}"]}`, ""},
 		"number stays whole":  {`port: 80, path: "/s{parameters.a}", body: {a: "{parameters.a}"}`, `"a": 123456789`, `POST /s123456789 {"a":123456789}`, ""},
 	} {
@@ -126,7 +126,7 @@ func TestRun(t *testing.T) {
 	t.Run("foreign subject", func(t *testing.T) {
 		f := newFixture(t, call, "")
 		f.record.Need.Subject = "other-0"
-		f.requireRun(t, "", "is no running pod of db")
+		f.requireRun(t, "", "is not a running pod of db")
 	})
 	t.Run("edited action", func(t *testing.T) {
 		f := newFixture(t, call, "")
@@ -149,7 +149,7 @@ func TestRun(t *testing.T) {
 	})
 	t.Run("no call without a possible undo", func(t *testing.T) {
 		f := newFixture(t, call+`, undo: {port: 80, path: "/{parameters.a}"}`, "")
-		f.requireRun(t, "", "its undo: {parameters.a}")
+		f.requireRun(t, "", "the call is not made, since its undo is invalid: {parameters.a}")
 		f.record.UndoingSince = &metav1.Time{}
 		f.requireRun(t, "", "")
 	})
@@ -164,7 +164,7 @@ func TestCheck(t *testing.T) {
 		"relative path": {`port: 1, path: a`, "begins with /"},
 		"space":         {`port: 1, path: "/a b"`, "write %20"},
 		"port":          {`port: 70000, path: /`, "want 1 to 65535"},
-		"placeholder":   {`port: 1, path: /, body: {a: "{pod}"}`, "body: {pod} is no placeholder; want {subject}"},
+		"placeholder":   {`port: 1, path: /, body: {a: "{pod}"}`, "body: {pod} is not a placeholder; want {subject}"},
 		"authorization": {`port: 1, path: /, headers: {authorization: x}`, "spec.connection.secretRef"},
 	} {
 		t.Run(name, func(t *testing.T) {

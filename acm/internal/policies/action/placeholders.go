@@ -55,7 +55,7 @@ func (v placeholderValues) valueOf(found string) (any, error) {
 	case name == "namespace":
 		return v.application.Namespace, nil
 	case !strings.HasPrefix(name, parameterPrefix):
-		return nil, fmt.Errorf("%.80s is no placeholder; want {subject}, {application}, {namespace} or {parameters.NAME}", found)
+		return nil, fmt.Errorf("%.80s is not a placeholder; want {subject}, {application}, {namespace} or {parameters.NAME}", found)
 	case v.sample != nil:
 		return v.sample, nil
 	case v.parameters[name[len(parameterPrefix):]] == nil:

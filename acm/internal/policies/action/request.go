@@ -90,7 +90,7 @@ func newRequest(ctx context.Context, c *v1alpha1.Call, v placeholderValues, podO
 		case err != nil:
 			return nil, fmt.Errorf("headers: %w", err)
 		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
-			return nil, fmt.Errorf("headers: %.80q is no header; want one line such as X-Tenant: shop", name)
+			return nil, fmt.Errorf("headers: %.80q is not a valid header; want one line such as X-Tenant: shop", name)
 		case web.HasSecret(c.Headers[name]):
 		case strings.EqualFold(name, "Authorization"):
 			return nil, errors.New("headers: every viewer reads a Policy; put the token or the password into spec.connection.secretRef")
@@ -127,7 +127,7 @@ func urlOf(c *v1alpha1.Call, v placeholderValues, podOrigin func() (string, erro
 	}
 	// With such a character net/url would escape the path again, and a value's %2F would become a slash (URL.EscapedPath).
 	if odd := unescaped.FindString(path); odd != "" {
-		return "", fmt.Errorf("a URL has no %q; write %s", odd, url.PathEscape(odd))
+		return "", fmt.Errorf("a URL cannot contain %q; write %s", odd, url.PathEscape(odd))
 	}
 	return origin + path, nil
 }

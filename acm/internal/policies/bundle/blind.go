@@ -53,7 +53,7 @@ func (g Gate) blindApprovals(ctx context.Context, b *Bundle, compiler *ast.Compi
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil:
-		return Problems{{File: b.Folder, Message: "could not be asked while nothing can be known: " + err.Error()}}, nil
+		return Problems{{File: b.Folder, Message: "evaluating the policy without any facts failed: " + err.Error()}}, nil
 	}
 	if len(found) == 0 {
 		return nil, nil

@@ -115,12 +115,12 @@ func TestTheGateRefusesWithPlaceAndReason(t *testing.T) {
 		"conflict the compiler finds": {policy(noDeny, noDefer, approves, "x := 1", "x contains 2 if true"), []string{"redis/policy.rego:6: conflicting rules"}},
 		"network":                     {policy(noDeny, noDefer, approves, `x := http.send({"url": "http://x", "method": "get"})`), []string{"redis/policy.rego:6: undefined function http.send"}},
 		"an argument that hides a package": {policy(noDeny, noDefer, approves, "import data.acm.pod\n\nlate(pod) if pod.lags(pod)"), []string{
-			"undefined function pod.lags; if pod is an imported package, an argument or variable pod hides it here: call that one otherwise",
+			"undefined function pod.lags; if pod is an imported package, an argument or variable pod hides it here: rename that argument or variable",
 		}},
 		"a function that a package lacks": {policy(noDeny, noDefer, approves, "late if data.apps.redis.lags(3)"), []string{
 			"undefined function data.apps.redis.lags; no file of the bundle or the library defines it",
 		}},
-		"a function that is not there": {policy(noDeny, noDefer, approves, "late if lags(3)"), []string{"undefined function lags; no rule of this package and no built-in is called so"}},
+		"a function that is not there": {policy(noDeny, noDefer, approves, "late if lags(3)"), []string{"undefined function lags; no rule of this package and no built-in has that name"}},
 		"the clock":                    {policy(noDeny, noDefer, approves, `x := time.now_ns()`), []string{"undefined function time.now_ns"}},
 		"no deny":                      {policy(noDefer, approves), []string{"deny is not declared in package apps.redis", "deny contains r if"}},
 		"no defer":                     {policy(noDeny, approves), []string{"defer is not declared"}},
@@ -184,7 +184,7 @@ func TestTreacherousRulesPassWithAWarningAtTheirPlace(t *testing.T) {
 		texts = append(texts, w.String())
 	}
 	all := strings.Join(texts, "\n")
-	require.Contains(t, all, "redis/policy.rego:4: `not` before `<=` is silent when what it looks at is unknown")
+	require.Contains(t, all, "redis/policy.rego:4: `not` before `<=` does not hold when an operand is unknown")
 	require.NotContains(t, all, "redis/policy.rego:5", "most applications are small")
 	require.NotContains(t, all, "redis/policy.rego:6", "an absent value equals nothing, so this rule fires")
 	require.NotContains(t, all, "redis/policy.rego:7", "it looks up one pod")

@@ -37,7 +37,7 @@ func (c *Content) Imported(ctx context.Context, was Extension, folder *Content) 
 	own := []string{manifestName, dataName, ownRules, ownTests, recordings, base.Manifest.testDataFile(collectedKey)}
 	for _, rel := range slices.Concat(sortedKeys(written), sortedKeys(folder.Files)) {
 		if !slices.Contains(own, rel) && !SameText(written[rel], folder.Files[rel]) {
-			return was, problemsIn(path.Join(folder.Name, rel), "a Policy cannot say this change; put rules into %s and tests into %s, "+
+			return was, problemsIn(path.Join(folder.Name, rel), "a Policy cannot express this change; put rules into %s and tests into %s, "+
 				"or delete %s/policy.json to ship the folder as a whole bundle", ownRules, ownTests, ExportFolder)
 		}
 	}
@@ -147,7 +147,7 @@ func (c *Content) checkReproducesFolder(base *Bundle, e Extension, folder *Conte
 	}
 	for rel, same := range map[string]bool{dataName: sameJSON(b.Data, now.Data), manifestName: sameJSON(whole.assentSection(), folder.assentSection())} {
 		if !same {
-			return problemsIn(path.Join(folder.Name, rel), "a Policy cannot say this change: it adds or replaces checks, overrides, collectors and groups, "+
+			return problemsIn(path.Join(folder.Name, rel), "a Policy cannot express this change: it adds or replaces checks, overrides, collectors and groups, "+
 				"and removes nothing but a whole check; put back what the extended bundle has")
 		}
 	}

@@ -18,7 +18,7 @@ func (l *linter) checkNegatedFacts() {
 		ast.WalkExprs(r.Rule, func(e *ast.Expr) bool {
 			for _, fact := range r.refsIn(e) {
 				if e.Negated && isRawValue(fact) && !l.isKnownInRule(r, fact) {
-					l.warnings.addOnce(e.Location, "`%s` also holds while %s is unknown, and then speaks for the step; "+
+					l.warnings.addOnce(e.Location, "`%s` also holds while %s is unknown, and then favors an approval; "+
 						"test for the good value instead, as with `== false`", e.Location.Text, formatRef(fact))
 				}
 			}

@@ -45,7 +45,7 @@ func (l *linter) checkFactsOfChecks() {
 		for _, r := range l.rules {
 			for _, ref := range r.refsIn(r.Rule) {
 				if slices.ContainsFunc(readersByTable[table], func(at string) bool { return isAtOrUnder(pathOf(ref), strings.Split(at, ".")) }) {
-					l.missingFacts.addOnce(placeOf(ref), "no collector gives the fact %s, and a rule over it is silent; %s", table, seeCollectors)
+					l.missingFacts.addOnce(placeOf(ref), "no collector gives the fact %s, and a rule that reads it never fires; %s", table, seeCollectors)
 				}
 			}
 		}

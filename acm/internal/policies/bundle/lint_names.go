@@ -24,7 +24,7 @@ type scope struct {
 
 // nameScopes returns the paths below which OPA's schema check allows any name, each with the names that exist.
 func (l *linter) nameScopes() []scope {
-	const notGiven = "the manifest gives no such fact, and a rule over it is silent: "
+	const notGiven = "the manifest gives no such fact, and a rule that reads it never fires: "
 	root := l.Manifest.Roots[0]
 	member := l.Manifest.memberShape()
 	own := dataShape(objectIn(l.Data, root...)).Join(l.ruleShape(root...))

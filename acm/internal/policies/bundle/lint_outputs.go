@@ -123,7 +123,7 @@ func (l *linter) checkReasonKeys(r rule) {
 		for _, object := range r.objectsWith(known[:2]...) {
 			for _, k := range object.Keys() {
 				if key, isText := k.Value.(ast.String); isText && !slices.Contains(known, string(key)) {
-					l.warnings.addOnce(k.Location, "nobody reads this key of %s: %s", what, Suggest(string(key), known))
+					l.warnings.addOnce(k.Location, "the ACM ignores this key of %s: %s", what, Suggest(string(key), known))
 				}
 			}
 		}

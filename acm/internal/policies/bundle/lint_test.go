@@ -128,7 +128,7 @@ func TestSecondsWhereNanosecondsAreWanted(t *testing.T) {
 		"by a variable":      {files: rule("now := input.now", "[hour, _, _] := time.clock(now)", "hour < 3"), refused: clock},
 		"a sum":              {files: rule(`time.weekday(input.now + 3600) == "Sunday"`), refused: "time.weekday wants nanoseconds, and this time is in seconds"},
 		"a fact":             {files: rule(`time.weekday(data.facts.pods[input.operation.pod].since) == "Sunday"`), refused: "time.weekday wants nanoseconds"},
-		"a date":             {files: rule(`input.now > time.parse_rfc3339_ns("2026-12-24T00:00:00Z")`), refused: "input.now is in seconds, and what it meets here in nanoseconds"},
+		"a date":             {files: rule(`input.now > time.parse_rfc3339_ns("2026-12-24T00:00:00Z")`), refused: "input.now is in seconds, and the other operand is in nanoseconds"},
 		"a duration":         {files: rule(`until := input.target.since + time.parse_duration_ns("1h")`, "until > 1"), refused: "input.target.since is in seconds"},
 		"nanoseconds":        {files: rule("[hour, _, _] := time.clock(input.now * 1000000000)", "hour < 3", `time.weekday([input.now * 1000000000, "UTC"]) == "Sunday"`)},
 		"a date in seconds":  {files: rule(`input.now > time.parse_rfc3339_ns("2026-12-24T00:00:00Z") / 1000000000`)},
@@ -145,7 +145,7 @@ func TestReasonsThatQuoteWhatIsMissing(t *testing.T) {
 	reason := func(quoted string) string {
 		return `r := {"code": "own.x", "message": sprintf("%s is %v behind", [input.operation.pod, ` + quoted + `])}`
 	}
-	warned := "`not fast` holds when input.target.member.lag is unknown, and the rule is silent all the same: its reason quotes it; " +
+	warned := "`not fast` holds when input.target.member.lag is unknown, but the rule still does not fire, since its reason quotes that value; " +
 		`write there: object.get(input.target, ["member", "lag"], "unknown")`
 	lintCases(t, map[string]lintCase{
 		"the fact itself":         {files: rule("not fast", reason("input.target.member.lag")), warned: "redis/policy.rego:13: " + warned},

@@ -45,7 +45,7 @@ func (l *linter) checkTimeUnits(r rule) {
 		case inSeconds != "" && slices.Contains(wantNanoseconds, name):
 			l.problems.addOnce(e.Location, "%s wants nanoseconds, and %s is in seconds; write: %[2]s * 1000000000", name, inSeconds)
 		case inSeconds != "" && slices.Contains(wantOneUnit, name) && slices.Contains(have, nanoseconds):
-			l.problems.addOnce(e.Location, "%s is in seconds, and what it meets here in nanoseconds; write: %[1]s * 1000000000", inSeconds)
+			l.problems.addOnce(e.Location, "%s is in seconds, and the other operand is in nanoseconds; write: %[1]s * 1000000000", inSeconds)
 		case len(operands) == arity: // The result is not kept.
 		case slices.Contains(giveNanoseconds, name):
 			setUnit(operands[arity], nanoseconds)

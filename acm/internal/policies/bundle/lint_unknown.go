@@ -24,7 +24,7 @@ func (l *linter) checkNegatedCalls(m *ast.Module) {
 		if builtin := ast.BuiltinMap[name]; builtin != nil && builtin.Infix != "" {
 			name = "`" + builtin.Infix + "`"
 		}
-		l.warnings.addOnce(e.Location, "`not` before %s is silent when what it looks at is unknown: the rule does not fire then; "+
+		l.warnings.addOnce(e.Location, "`not` before %s does not hold when an operand is unknown, so the rule does not fire then; "+
 			"write a helper rule for the good case, `good if ...`, and here `not good`", name)
 		return false
 	})
@@ -49,7 +49,7 @@ func (l *linter) checkQuotedFacts(r rule) {
 				reads := func(other ast.Ref) bool { return isAtOrUnder(pathOf(other), pathOf(ref[:n])) }
 				_, optional := l.library.schemaAt(ref[:n])
 				if optional && slices.ContainsFunc(negated, reads) && !slices.ContainsFunc(tested, reads) {
-					l.warnings.addOnce(placeOf(ref), "`%s` holds when %s is unknown, and the rule is silent all the same: its reason quotes it; %s",
+					l.warnings.addOnce(placeOf(ref), "`%s` holds when %s is unknown, but the rule still does not fire, since its reason quotes that value; %s",
 						e.Location.Text, formatRef(ref), safeQuoteAdvice(pathOf(ref), n))
 					return
 				}

@@ -172,7 +172,7 @@ func (m *Manager) whyTooOld(s Status) string {
 	if m.maxAge == 0 || age <= m.maxAge || why == "" {
 		return ""
 	}
-	return fmt.Sprintf("the last good bundle is %s old, %s allowed; the newest cannot be taken: %s", age.Round(time.Second), m.maxAge, why)
+	return fmt.Sprintf("the last good bundle is %s old, %s allowed; the newest version cannot be loaded: %s", age.Round(time.Second), m.maxAge, why)
 }
 
 // LastError returns why the bundle directory or the key cannot be read at present, or "".

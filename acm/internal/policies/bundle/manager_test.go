@@ -168,7 +168,7 @@ func TestWhereTheSystemTellsOfNoChangesTheDirectoryIsReadEveryFewSeconds(t *test
 			m.WatchNothing(err, atOnce)
 			run(t, m)
 			comesToAnswer(t, m, "redis", "own.v0")
-			require.Contains(t, m.Polled(), "the directory is read every 2s, since the system does not tell of its changes: "+err.Error())
+			require.Contains(t, m.Polled(), "the directory is read every 2s, since it cannot be watched for changes: "+err.Error())
 			bundletest.Write(t, dir, "redis", answering("redis", "v1"))
 			comesToAnswer(t, m, "redis", "own.v1")
 		})
@@ -312,7 +312,7 @@ func TestABundleThatMakesLoadingPanicIsRefusedAlone(t *testing.T) {
 	require.Equal(t, "own.v1", answer(m, "kafka"))
 	require.Equal(t, "own.v0", answer(m, "redis"), "the last good one")
 	_, problem := m.StatusOf("redis")
-	require.Equal(t, "redis: loading it makes this ACM fail, whose log says where: panic: oops", problem)
+	require.Equal(t, "redis: loading it caused an internal error (the stack is in the ACM's log): panic: oops", problem)
 	require.Len(t, stacks, 1, "the same panic is told once")
 }
 
@@ -420,7 +420,7 @@ func TestALastGoodBundleThatIsTooOldDecidesNoMore(t *testing.T) {
 	require.NoError(t, m.Scan(t.Context(), false))
 	_, missing := m.Policy("redis")
 	require.Equal(t, decision.CodeBundleInvalid, missing.Code)
-	require.Contains(t, missing.Message, "the last good bundle is 2h0m0s old, 1h0m0s allowed; the newest cannot be taken: redis/policy.rego:4: ")
+	require.Contains(t, missing.Message, "the last good bundle is 2h0m0s old, 1h0m0s allowed; the newest version cannot be loaded: redis/policy.rego:4: ")
 	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
 	require.NoError(t, m.Scan(t.Context(), false))
 	require.Equal(t, "own.v1", answer(m, "redis"))

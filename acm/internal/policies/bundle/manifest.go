@@ -311,7 +311,7 @@ func (a assentMetadata) checkHealth() []string {
 			return nil
 		}
 	}
-	return []string{`metadata.assent.collectors.prometheus.settings.members.healthy: missing, and no other collector tells which members are well; ` +
+	return []string{`metadata.assent.collectors.prometheus.settings.members.healthy: missing, and no other collector reports which members are healthy; ` +
 		`want a query such as "up{namespace=\"{namespace}\"}", or of an exporter a series such as "redis_up"`}
 }
 
@@ -320,7 +320,7 @@ func (a assentMetadata) checkGroups(into map[string][]string) (texts []string) {
 	for _, name := range sortedKeys(a.Groups) {
 		field := "metadata.assent.groups." + name
 		if reservedName[name] {
-			texts = append(texts, field+": the name is taken by the contract; call it otherwise, such as "+name+"_label")
+			texts = append(texts, field+": the name is reserved; choose another, such as "+name+"_label")
 		}
 		if !groupName.MatchString(name) {
 			texts = append(texts, field+": want a name of a-z, 0-9 and _ that begins with a letter")

@@ -36,7 +36,7 @@ func TestSettingsOfACollectorAreCheckedWithTheManifest(t *testing.T) {
 		`"http": {"max_age_seconds": 10, "settings": {"pod": {"path": "/", "member": "{"}}}`: `metadata.assent.collectors.http.settings: the jq program "{"`,
 		`"etcd": {"max_age_seconds": 10, "settings": {"lag": 1}}`:                            "metadata.assent.collectors.etcd.settings: this collector has none; remove them",
 		`"mongo": {"max_age_seconds": 10}`:                                                   "no such collector; known: ",
-		`"kubernetes": {"max_age_seconds": 10}, ` + traffic:                                  "prometheus.settings.members.healthy: missing, and no other collector tells which members are well",
+		`"kubernetes": {"max_age_seconds": 10}, ` + traffic:                                  "prometheus.settings.members.healthy: missing, and no other collector reports which members are healthy",
 		fmt.Sprintf(exporter, "rate(x[1m])"):                                                 `metadata.assent.collectors.prometheus.settings: members.healthy: "rate(x[1m])": an exporter is asked for one series as it is: want a selector such as redis_up`,
 	} {
 		_, err := bundle.ParseManifest("db/.manifest", manifestWith(collectors))

@@ -138,15 +138,15 @@ func (ps Problems) sortByPlace() Problems {
 // shadows an imported package of the same name, and OPA then reports the package's function as undefined.
 func undefinedHint(name string) string {
 	if ast.BuiltinMap[name] != nil {
-		return "; a policy has no network, clock or chance: the time is input.now"
+		return "; a policy cannot use the network, the clock or random numbers: the time is input.now"
 	}
 	if strings.HasPrefix(name, "data.") {
 		return "; no file of the bundle or the library defines it"
 	}
 	if hidden, _, dotted := strings.Cut(name, "."); dotted {
-		return fmt.Sprintf("; if %s is an imported package, an argument or variable %[1]s hides it here: call that one otherwise", hidden)
+		return fmt.Sprintf("; if %s is an imported package, an argument or variable %[1]s hides it here: rename that argument or variable", hidden)
 	}
-	return "; no rule of this package and no built-in is called so"
+	return "; no rule of this package and no built-in has that name"
 }
 
 // unquotedTexts formats each value, without quotes around strings.

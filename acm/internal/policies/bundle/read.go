@@ -214,7 +214,7 @@ func (c *Content) Edited(texts map[string]string) (*Content, error) {
 	edited := &Content{Name: c.Name, Files: maps.Clone(c.Files)}
 	for _, rel := range sortedKeys(texts) {
 		if _, has := c.Files[rel]; !has || !Editable(rel) {
-			return nil, problemsIn(c.Name, "%q is none of the bundle's rules or data", rel)
+			return nil, problemsIn(c.Name, "%q is not a rule or data file of the bundle", rel)
 		}
 		edited.Files[rel] = []byte(texts[rel])
 	}

@@ -15,12 +15,12 @@ func TestKeysOfAReasonThatNobodyReadsAreWarnedOf(t *testing.T) {
 		rule string
 		want []string
 	}{
-		"in the head":     {`defer contains {` + reason + `, "needs": {"action": "a", "subject": "s"}} if input.a`, []string{`:5: nobody reads this key of a reason: "needs"; did you mean "need"? Known: code, message, `}},
-		"in the body":     {"defer contains r if {\n\tinput.a\n\tr := {" + reason + ",\n\t\"retry_after_seconds\": 5}\n}", []string{`:8: nobody reads this key of a reason: "retry_after_seconds"`}},
-		"by a function":   {function + `{` + reason + `, "detail": {"x": x}}`, []string{`nobody reads this key of a reason: "detail"; did you mean "details"?`}},
-		"in an else":      {function + "1 if x == 1\n\nelse := {" + reason + `, "retry": x}`, []string{`:8: nobody reads this key of a reason: "retry"`}},
-		"in a need":       {function + `{` + reason + `, "need": {"action": "a", "subject": x, "params": {}}}`, []string{`nobody reads this key of a need: "params"`}},
-		"in a named need": {function + "r if {\n\tn := {\"action\": \"a\", \"subject\": x, \"subjects\": 1}\n\tr := {" + reason + ", \"need\": n}\n}", []string{`:7: nobody reads this key of a need: "subjects"`}},
+		"in the head":     {`defer contains {` + reason + `, "needs": {"action": "a", "subject": "s"}} if input.a`, []string{`:5: the ACM ignores this key of a reason: "needs"; did you mean "need"? Known: code, message, `}},
+		"in the body":     {"defer contains r if {\n\tinput.a\n\tr := {" + reason + ",\n\t\"retry_after_seconds\": 5}\n}", []string{`:8: the ACM ignores this key of a reason: "retry_after_seconds"`}},
+		"by a function":   {function + `{` + reason + `, "detail": {"x": x}}`, []string{`the ACM ignores this key of a reason: "detail"; did you mean "details"?`}},
+		"in an else":      {function + "1 if x == 1\n\nelse := {" + reason + `, "retry": x}`, []string{`:8: the ACM ignores this key of a reason: "retry"`}},
+		"in a need":       {function + `{` + reason + `, "need": {"action": "a", "subject": x, "params": {}}}`, []string{`the ACM ignores this key of a need: "params"`}},
+		"in a named need": {function + "r if {\n\tn := {\"action\": \"a\", \"subject\": x, \"subjects\": 1}\n\tr := {" + reason + ", \"need\": n}\n}", []string{`:7: the ACM ignores this key of a need: "subjects"`}},
 		"msg":             {`defer contains {"code": "own.x", "msg": "x"} if input.a`, []string{`:5: this reason has no key "message"`}},
 		"no code":         {"defer contains r if {\n\tinput.a\n\tr := {\"message\": \"x\"}\n}", []string{`:7: this reason has no key "code"`}},
 		"a text":          {`defer contains "x" if input.a`, []string{`:5: this reason is a text`}},

@@ -115,7 +115,7 @@ func (c *Content) policyName() string {
 }
 
 func panicProblems(folder string, p *recovery.Panic) Problems {
-	return problemsIn(folder, "loading it makes this ACM fail, whose log says where: %v", p)
+	return problemsIn(folder, "loading it caused an internal error (the stack is in the ACM's log): %v", p)
 }
 
 // handleReading starts, keeps or cancels the folder's load, as the reading requires. The caller holds m.mu.

@@ -122,11 +122,11 @@ func (k *Key) scopeMismatchText(token string) string {
 	want := k.configs[0].Scope
 	switch {
 	case want == "":
-		return fmt.Sprintf("signed for the scope %q; add --verification-scope %s if that is the one for here", signed.Scope, signed.Scope)
+		return fmt.Sprintf("signed for the scope %q; add --verification-scope %s to accept that scope", signed.Scope, signed.Scope)
 	case signed.Scope == "":
 		return fmt.Sprintf("signed without a scope, and --verification-scope wants %q; leave that out, or sign with opa sign --claims-file FILE, in which is {\"scope\": %q}", want, want)
 	}
-	return fmt.Sprintf("signed for the scope %q, and --verification-scope wants %q; take the bundle that was signed for here, or name the other scope", signed.Scope, want)
+	return fmt.Sprintf("signed for the scope %q, and --verification-scope wants %q; use a bundle that is signed for that scope, or change the setting", signed.Scope, want)
 }
 
 // relativeToBundle makes the signed file names relative to the bundle. `opa sign` writes them relative to its working directory.
@@ -145,7 +145,7 @@ func relativeToBundle(listed map[string]opa.FileInfo) (map[string]opa.FileInfo, 
 	for name, info := range listed {
 		rel, below := strings.CutPrefix(name, prefix)
 		if !below {
-			return nil, fmt.Errorf("%s is signed and lies beside the bundle; sign the bundle's folder alone", name)
+			return nil, fmt.Errorf("%s is signed but lies outside the bundle's folder; sign the bundle's folder alone", name)
 		}
 		signed[rel] = info
 	}

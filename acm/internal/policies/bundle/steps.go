@@ -36,7 +36,7 @@ func (*meter) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
 func (m *meter) TraceEvent(e topdown.Event) {
 	m.taken++
 	if m.taken == m.maxSteps+1 {
-		m.stop(fmt.Errorf("more than %d steps of evaluation; does a rule not come to an end?", m.maxSteps))
+		m.stop(fmt.Errorf("more than %d steps of evaluation; check for a rule that iterates too much", m.maxSteps))
 	}
 	if m.next != nil {
 		m.next.TraceEvent(e)

@@ -19,7 +19,7 @@ func ContentOf(name string, files map[string][]byte) (*Content, error) {
 	c := &Content{Name: name, Files: map[string][]byte{}}
 	for _, rel := range sortedKeys(files) {
 		if !fs.ValidPath(rel) {
-			return nil, problemsIn(name, "%.80q is no path within a folder; write it as policy.rego or apps/orders/data.json", rel)
+			return nil, problemsIn(name, "%.80q is not a relative path inside the bundle; write it as policy.rego or apps/orders/data.json", rel)
 		}
 		if err := c.addFile(rel, func() ([]byte, error) { return files[rel], nil }); err != nil {
 			return nil, err

@@ -19,7 +19,7 @@ func TestFactsThatTheManifestDoesNotGive(t *testing.T) {
 	const server, exporters = `"prometheus": {"max_age_seconds": 10, "settings": {"url": "http://p", "raw": {"errors": "1"}}}`, `"prometheus": {"max_age_seconds": 10, "port": 1, "settings": {"raw": {"keys": "k"}}}`
 	lintCases(t, map[string]lintCase{
 		"of a pod": {files: http(pod, `data.facts.raw.http[input.operation.pod].ledger <= 10`),
-			warned: `redis/policy.rego:8: the manifest gives no such fact, and a rule over it is silent: data.facts.raw.http.* has no "ledger"; did you mean "ledgers"? Known: disk, ledgers`},
+			warned: `redis/policy.rego:8: the manifest gives no such fact, and a rule that reads it never fires: data.facts.raw.http.* has no "ledger"; did you mean "ledgers"? Known: disk, ledgers`},
 		"deeper":         {files: http(pod, `data.facts.raw.http[input.operation.pod].disk.fre > 10`), warned: `data.facts.raw.http.*.disk has no "fre"`},
 		"of the cluster": {files: http(cluster, `data.facts.raw.http.book <= 10`), warned: `data.facts.raw.http has no "book"; did you mean "books"? Known: books, closed, unknown`},
 		"of a server":    {files: with(server, `data.facts.raw.prometheus.error < 1`), warned: `data.facts.raw.prometheus has no "error"`},

@@ -104,13 +104,13 @@ func (m *Manager) watchDirectories(w *watcher) (dirs []string, mustPoll bool) {
 	for _, dir := range m.directoriesToWatch() {
 		dirs = append(dirs, dir)
 		if err := w.add(dir); err != nil && !errors.Is(err, fs.ErrNotExist) && polled == "" {
-			polled = fmt.Sprintf("the directory is read every %s, since the system does not tell of its changes: %v", poll, err)
+			polled = fmt.Sprintf("the directory is read every %s, since it cannot be watched for changes: %v", poll, err)
 		}
 	}
 	switch {
 	case m.Polled() == polled:
 	case polled == "":
-		m.log.Info("the system tells of changes again", "dir", m.dir)
+		m.log.Info("the bundle directory is watched for changes again", "dir", m.dir)
 	default:
 		m.log.Info(polled, "dir", m.dir)
 	}

@@ -271,7 +271,7 @@ func (p *Policy) termOf(result any) (*ast.Term, *decision.SystemError) {
 	}
 	left := maxAnswerBytes
 	if !bundle.Fits(term.Value, &left) {
-		return nil, p.systemError(decision.CodePolicyMalformed, "", "the answer is larger than %d KiB; a reason's message and details are for people", maxAnswerBytes>>10)
+		return nil, p.systemError(decision.CodePolicyMalformed, "", "the answer is larger than %d KiB; shorten the messages and details of its reasons", maxAnswerBytes>>10)
 	}
 	return term, nil
 }
@@ -309,7 +309,7 @@ func outcomeOf(t *ast.Term) (decision.Outcome, error) {
 	outputs := [...]*[]any{&approve, &o.Defer, &o.Deny, &o.Warn}
 	list, ok := t.Value.(*ast.Array)
 	if !ok || list.Len() != len(outputs) {
-		return o, fmt.Errorf("the result is no list of the outputs but %v", t)
+		return o, fmt.Errorf("the result is %v, want a list of the outputs", t)
 	}
 	for i, into := range outputs {
 		var err error

@@ -72,7 +72,7 @@ func Recorded(ctx context.Context, policy contract.Policy, r *decisionlog.Record
 // traceIfPossible replays a record with a trace, or returns nil if it cannot. The text is why a reason's rule may not be found.
 func traceIfPossible(ctx context.Context, inForce contract.Policy, r *decisionlog.Record) (*Replay, string) {
 	if r.Question == nil {
-		return nil, "the question is not kept"
+		return nil, "the input of the decision is not kept"
 	}
 	policy, ok := inForce.(*engine.Policy)
 	if !ok {
@@ -87,7 +87,7 @@ func traceIfPossible(ctx context.Context, inForce contract.Policy, r *decisionlo
 	case replay.Known() != nil:
 		return replay, missingText(replay.Missing(), r)
 	}
-	return replay, "the policy did not give this reason again in time"
+	return replay, "evaluating the policy again did not give this reason in time"
 }
 
 // Explanation explains the replay's own decision. The replay must come from Trace.

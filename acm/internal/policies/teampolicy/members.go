@@ -172,7 +172,7 @@ func (c access) adviceFor(a decision.ApplicationRef, found podCredentials, p *fa
 	problem := m.GetProblem()
 	switch {
 	case strings.Contains(problem, ask.NotListening):
-		return fmt.Sprintf("if the port is another one, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
+		return fmt.Sprintf("if the member listens on another port, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
 			c.examplePortKey(), cmp.Or(strings.Join(sortedKeys(p.Ports), ", "), "not named")), true
 	case problem == noHealthyMember:
 		return "if the database works, the policy's mapping does not fit its answers; else read the pods' logs", false

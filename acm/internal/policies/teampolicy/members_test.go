@@ -48,7 +48,7 @@ func TestAdvice(t *testing.T) {
 			"no answer within 4s: port 80 " + ask.NoConnection: "^if a NetworkPolicy",
 			"transport: authentication handshake failed: x509": "^if the members use TLS",
 			"odd reply":                         "^the password is from",
-			ask.NotListening + ", on port 9094": "^if the port is another one",
+			ask.NotListening + ", on port 9094": "^if the member listens on another port",
 			"FATAL: sorry, too many clients already (SQLSTATE 53300)": "^all of the server's connections are taken",
 			"write wal: no space left on device":                      "^the member's disk is full",
 			noHealthyMember:                                           "^if the database works, the policy's mapping",

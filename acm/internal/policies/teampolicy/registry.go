@@ -189,7 +189,7 @@ func (r *Registry) floorPolicy() (contract.Policy, *decision.SystemError) {
 	m := floor.Manifest()
 	collectsOnlyKubernetes := len(m.Collectors) == 1
 	if !collectsOnlyKubernetes || len(m.Groups) > 0 {
-		return nil, r.floorFault("it declares collectors or groups, which are each team's own; a floor reads the operation, the time, pods and nodes")
+		return nil, r.floorFault("it declares collectors or groups; remove them, since a floor may only read the operation, the time, pods and nodes")
 	}
 	return floor, nil
 }

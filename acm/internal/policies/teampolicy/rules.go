@@ -87,7 +87,7 @@ func (n *namespace) loadRules(ctx context.Context, name string, spec v1alpha1.Po
 		return nil, err
 	}
 	if others := n.weightOfOthers(name); others+r.weight > maxWeight {
-		return nil, problemIn("spec", "it counts %d KiB, the other Policies of the namespace %d, and %d are allowed; let several sets share one Policy",
+		return nil, problemIn("spec", "the Policy counts %d KiB and the namespace's other Policies %d, but only %d are allowed together; let several sets share one Policy",
 			r.weight>>10, others>>10, maxWeight>>10)
 	}
 	last = cmp.Or(last, &rules{})

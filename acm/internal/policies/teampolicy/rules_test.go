@@ -123,7 +123,7 @@ func TestCheck(t *testing.T) {
 		"foreign":   {fmt.Sprintf(collector, "http://db.other.svc/"), `^collectors.http.settings.cluster.url: db.other.svc:80 is out of reach`},
 		"own":       {fmt.Sprintf(collector, "http://{application}.{namespace}.svc/"), `^$`},
 		"source":    {`bundle: {url: "http://db.other.svc/b.tar.gz"}`, `^spec.bundle: db.other.svc:80 is out of reach`},
-		"path":      {`bundle: {files: {"../x.rego": ""}}`, `no path within a folder`},
+		"path":      {`bundle: {files: {"../x.rego": ""}}`, `is not a relative path inside the bundle`},
 		"alias":     {`bundle: {files: {data.yaml: "[&a x, *a]"}}`, `without aliases`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -41,7 +41,7 @@ func (w *worker) restoreLastGood(ctx context.Context, p *v1alpha1.Policy) {
 	}
 	good, err := withToken(ctx, n.loading, func() (*rules, error) { return n.readStored(ctx, p) })
 	if err != nil {
-		n.registry.o.Log.Info("the last good rules of a Policy cannot be had", "namespace", n.name, "policy", p.Name, "problem", err.Error())
+		n.registry.o.Log.Info("the last good rules of a Policy cannot be restored", "namespace", n.name, "policy", p.Name, "problem", err.Error())
 		return
 	}
 	was.good = good
@@ -63,7 +63,7 @@ func (n *namespace) readStored(ctx context.Context, p *v1alpha1.Policy) (*rules,
 		return nil, err
 	}
 	if !metav1.IsControlledBy(revision, p) {
-		return nil, errors.New("they are another Policy's")
+		return nil, errors.New("the ControllerRevision belongs to another Policy")
 	}
 	var content *bundle.Content
 	if s.Rules.Bundle != nil {

@@ -93,7 +93,7 @@ func (w *worker) tryLoad(ctx context.Context, p *v1alpha1.Policy) (waitForChange
 	defer recovery.Catch(func(fault *recovery.Panic) {
 		n.registry.o.Log.Error(fault, "loading a Policy panicked", "namespace", n.name, "policy", p.Name, "stack", fault.Stack)
 		waitForChange = waitForever
-		err = problemIn("spec", "loading it makes this ACM fail, whose log says where")
+		err = problemIn("spec", "loading it caused an internal error (the stack is in the ACM's log)")
 		w.publishResult(p, nil, err)
 	})
 	// A remote source may hang. So the stored bundle is used first: an edit of the other fields counts at once, and a start needs no source.
