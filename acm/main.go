@@ -1,4 +1,4 @@
-// Command acm is the Application Cluster Manager: it answers the operator's "may this pod go now?" from policies.
+// Command acm is the Application Cluster Manager. It evaluates policies to decide whether the operator may stop or change a pod now.
 package main
 
 import (

@@ -18,11 +18,12 @@ import (
 )
 
 const (
-	// podInfo is where the samples mount the Pod's annotations.
-	podInfo = "/etc/podinfo/annotations"
-	// lookEvery is how often the agent reads them, and undoAfter how long a need must be gone to count as canceled.
-	lookEvery = 500 * time.Millisecond
-	undoAfter = 15 * time.Second
+	// defaultPodInfoFile is where the samples mount the Pod's annotations.
+	defaultPodInfoFile = "/etc/podinfo/annotations"
+	// podInfoInterval is how often an agent reads that file.
+	podInfoInterval = 500 * time.Millisecond
+	// defaultUndoAfter is how long a need must be gone to count as canceled.
+	defaultUndoAfter = 15 * time.Second
 )
 
 func agentCommand(env Env) *cobra.Command {
@@ -55,7 +56,7 @@ leader.transfer. The agent does nothing unasked, keeps a majority, and undoes wh
 		}),
 	}
 	cmd.Flags().StringSliceVar(&o.Endpoints, "endpoints", nil, "client URLs of members, that of the member in this pod first")
-	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long a need must be gone to count as canceled")
+	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long a need must be gone to count as canceled")
 	addPodFlags(cmd, &o.PodInfo, &o.TLS)
 	cmd.Flags().StringVar(&o.Secrets.Dir, "secrets", "", "folder with username and password of a user with the role root; also ca.crt, tls.crt and tls.key in place of the flags for them")
 	cmd.AddCommand(etcdInitCommand(env))
@@ -73,16 +74,18 @@ func etcdInitCommand(env Env) *cobra.Command {
 	cmd.Flags().StringVar(&o.Name, "name", "", "the member's name")
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "etcd's --data-dir")
 	addPodFlags(cmd, &o.PodInfo, &o.TLS)
-	needFlags(cmd, "name", "data-dir")
+	requireFlags(cmd, "name", "data-dir")
 	return cmd
 }
 
 func agentLog(env Env) *slog.Logger { return slog.New(slog.NewJSONHandler(env.Stderr, nil)) }
 
+// agentLoop returns the polling options that the agents share.
 func agentLoop(env Env) agent.Loop {
-	return agent.Loop{Interval: lookEvery, Clock: clock.RealClock{}, Log: agentLog(env)}
+	return agent.Loop{Interval: podInfoInterval, Clock: clock.RealClock{}, Log: agentLog(env)}
 }
 
+// addPodFlags adds --pod-annotations, and the TLS flags for connections to the members.
 func addPodFlags(cmd *cobra.Command, file *string, tls *credentials.Files) {
 	addPodInfoFlag(cmd, file)
 	cmd.Flags().StringVar(&tls.CA, "cacert", "", "CA of the members; empty: plain connections, or the system's")
@@ -91,10 +94,10 @@ func addPodFlags(cmd *cobra.Command, file *string, tls *credentials.Files) {
 }
 
 func addPodInfoFlag(cmd *cobra.Command, file *string) {
-	cmd.Flags().StringVar(file, "pod-annotations", podInfo, "downward API file with metadata.annotations")
+	cmd.Flags().StringVar(file, "pod-annotations", defaultPodInfoFile, "downward API file with metadata.annotations")
 }
 
-// untilSignal runs a command with a context that ends on SIGINT or SIGTERM.
+// untilSignal returns a RunE that calls run with a context that ends on SIGINT or SIGTERM.
 func untilSignal(run func(context.Context) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
 		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)

@@ -17,27 +17,29 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// serviceAccount is where Kubernetes mounts the token of a pod's account.
-const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
+// defaultServiceAccountDir is where Kubernetes mounts the token of a pod's ServiceAccount.
+const defaultServiceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-func addAccountFlag(cmd *cobra.Command, account *string) {
-	cmd.Flags().StringVar(account, "service-account", serviceAccount, "directory with the token of an account that may evict this pod")
+func addAccountFlag(cmd *cobra.Command, accountDir *string) {
+	cmd.Flags().StringVar(accountDir, "service-account", defaultServiceAccountDir, "directory with the token of an account that may evict this pod")
 }
 
-// evict asks for this pod to be recreated. That it has to wait is the usual answer.
-func evict(ctx context.Context, account, pod string) error {
-	namespace, err := os.ReadFile(filepath.Join(account, "namespace"))
+// evictOwnPod requests an eviction of the pod, so that it is recreated. A 429 is no error: the eviction usually has to wait for an
+// approval.
+func evictOwnPod(ctx context.Context, accountDir, pod string) error {
+	namespace, err := os.ReadFile(filepath.Join(accountDir, "namespace"))
 	if err != nil {
 		return fmt.Errorf("reading the pod's account: %w", err)
 	}
 	client, err := kubernetes.NewForConfig(&rest.Config{
 		Host:            "https://" + net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")),
-		BearerTokenFile: filepath.Join(account, "token"), TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(account, "ca.crt")},
+		BearerTokenFile: filepath.Join(accountDir, "token"), TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(accountDir, "ca.crt")},
 	})
 	if err != nil {
 		return fmt.Errorf("creating the Kubernetes client: %w", err)
 	}
-	err = client.PolicyV1().Evictions(string(namespace)).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: string(namespace)}})
+	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: string(namespace)}}
+	err = client.PolicyV1().Evictions(string(namespace)).Evict(ctx, eviction)
 	if err != nil && !apierrors.IsTooManyRequests(err) {
 		return fmt.Errorf("evicting pod %s: %w", pod, err)
 	}

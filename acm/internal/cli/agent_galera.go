@@ -28,18 +28,20 @@ reports that position and waits. It bootstraps the cluster only when an approval
 		RunE: func(cmd *cobra.Command, server []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			o.Server, o.Log = server, agentLog(env)
-			o.Evict = func(ctx context.Context) error { return evict(ctx, account, o.Pod) }
+			o.Server = server
+			o.Log = agentLog(env)
+			o.Evict = func(ctx context.Context) error { return evictOwnPod(ctx, account, o.Pod) }
 			command, err := galera.Await(ctx, o)
 			if err != nil {
 				return err
 			}
-			program, err := exec.LookPath(command[0])
+			binary, err := exec.LookPath(command[0])
 			if err != nil {
 				return fmt.Errorf("starting the server: %w", err)
 			}
 			stop()
-			return fmt.Errorf("starting the server: %w", syscall.Exec(program, command, os.Environ()))
+			// Exec replaces this process, so it returns only with an error.
+			return fmt.Errorf("starting the server: %w", syscall.Exec(binary, command, os.Environ()))
 		},
 	}
 	f := cmd.Flags()
@@ -50,6 +52,6 @@ reports that position and waits. It bootstraps the cluster only when an approval
 	f.StringVar(&o.FirstSQL, "first-sql", "", "file with statements for a cluster that begins without data")
 	addAccountFlag(cmd, &account)
 	addPodInfoFlag(cmd, &o.PodInfo)
-	needFlags(cmd, "pod", "data-dir", "address", "peers")
+	requireFlags(cmd, "pod", "data-dir", "address", "peers")
 	return cmd
 }

@@ -40,17 +40,17 @@ func TestAMemberAsksForItsOwnPodToBeMadeAnew(t *testing.T) {
 	require.NoError(t, err)
 	t.Setenv("KUBERNETES_SERVICE_HOST", host)
 	t.Setenv("KUBERNETES_SERVICE_PORT", port)
-	require.NoError(t, evict(t.Context(), account, "db-1"), "to wait is the usual answer")
+	require.NoError(t, evictOwnPod(t.Context(), account, "db-1"), "to wait is the usual answer")
 	require.Equal(t, "POST /api/v1/namespaces/shop/pods/db-1/eviction Bearer secret", asked)
 	code = http.StatusForbidden
-	require.ErrorContains(t, evict(t.Context(), account, "db-1"), "evicting pod db-1: not now")
+	require.ErrorContains(t, evictOwnPod(t.Context(), account, "db-1"), "evicting pod db-1: not now")
 }
 
 func TestTheProgramIsCopiedSoThatItRuns(t *testing.T) {
 	copied := filepath.Join(t.TempDir(), "true")
 	program, err := exec.LookPath("true")
 	require.NoError(t, err)
-	require.NoError(t, copyProgram(program, copied))
+	require.NoError(t, copyBinary(program, copied))
 	require.NoError(t, exec.CommandContext(t.Context(), copied).Run())
-	require.ErrorContains(t, copyProgram(program, filepath.Join(copied, "below")), "copying this binary")
+	require.ErrorContains(t, copyBinary(program, filepath.Join(copied, "below")), "copying this binary")
 }

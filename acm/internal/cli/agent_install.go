@@ -19,12 +19,13 @@ func installCommand() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("finding this binary: %w", err)
 			}
-			return copyProgram(self, args[0])
+			return copyBinary(self, args[0])
 		},
 	}
 }
 
-func copyProgram(from, to string) error {
+// copyBinary copies a file, and makes a new copy executable.
+func copyBinary(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {
 		return fmt.Errorf("reading this binary: %w", err)

@@ -28,7 +28,7 @@ func redisAgentCommand(env Env) *cobra.Command {
 	cmd.Flags().StringVar(&o.Server, "server", "", "address of the Redis server in this pod, such as 127.0.0.1:6379")
 	addPodInfoFlag(cmd, &o.PodInfo)
 	addRedisFlags(cmd, &sentinels, &o.Secrets)
-	needFlags(cmd, "pod", "server", "sentinels")
+	requireFlags(cmd, "pod", "server", "sentinels")
 	cmd.AddCommand(redisInitCommand(env))
 	return cmd
 }
@@ -50,7 +50,7 @@ func redisInitCommand(env Env) *cobra.Command {
 	f.StringArrayVar(&o.Settings, "sentinel-setting", nil, `a line of sentinel.conf, such as "sentinel down-after-milliseconds redis 5000"`)
 	addPodInfoFlag(cmd, &o.PodInfo)
 	addRedisFlags(cmd, &o.Sentinels, &o.Secrets)
-	needFlags(cmd, "host", "first", "index", "sentinels", "dir")
+	requireFlags(cmd, "host", "first", "index", "sentinels", "dir")
 	return cmd
 }
 
@@ -73,10 +73,10 @@ stopped (leader.transfer), and has the others forget a node that leaves for good
 	f.StringVar(&o.Server, "server", "", "address of the Redis server in this pod, as the other nodes know it")
 	f.StringSliceVar(&o.Peers, "peers", nil, "addresses that lead to all pods, such as that of their headless service")
 	f.IntVar(&o.Masters, "masters", 3, "how many pods, from index 0 on, share the slots when the application begins")
-	f.DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long the need to leave must be gone to count as canceled")
+	f.DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long the need to leave must be gone to count as canceled")
 	addPodInfoFlag(cmd, &o.PodInfo)
 	addSecretsFlag(cmd, &o.Secrets)
-	needFlags(cmd, "pod", "index", "server", "peers")
+	requireFlags(cmd, "pod", "index", "server", "peers")
 	return cmd
 }
 

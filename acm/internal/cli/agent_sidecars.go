@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -18,7 +17,7 @@ import (
 	patroni "assent.dev/assent/acm/internal/systems/patroni/agent"
 )
 
-// otherAgents are those of all systems but etcd.
+// otherAgents returns the agent commands of all systems but etcd.
 func otherAgents(env Env) []*cobra.Command {
 	return []*cobra.Command{
 		elasticsearchAgentCommand(env), galeraAgentCommand(env), mongodbAgentCommand(env), mysqlAgentCommand(env), patroniAgentCommand(env),
@@ -26,8 +25,8 @@ func otherAgents(env Env) []*cobra.Command {
 	}
 }
 
-// sidecarCommand has the flags that these agents share. Addresses are checked before the agent runs, which would only
-// log the mistake for ever.
+// sidecarCommand returns a command with the flags that the sidecar agents share. The command checks --server before it calls run,
+// because a running agent would only log a wrong address forever.
 func sidecarCommand(env Env, use, short string, o *agent.Sidecar, run func(context.Context) error) *cobra.Command {
 	o.Loop = agentLoop(env)
 	cmd := &cobra.Command{
@@ -47,23 +46,26 @@ func sidecarCommand(env Env, use, short string, o *agent.Sidecar, run func(conte
 	f.StringVar(&o.Secrets.Dir, "secrets", "", "folder with username, password, ca.crt, tls.crt and tls.key, as far as the servers want them")
 	f.StringVar(&o.Namespace, "namespace", os.Getenv("POD_NAMESPACE"), "this pod's; a server may show a certificate for any Service there")
 	addPodInfoFlag(cmd, &o.PodInfo)
-	needFlags(cmd, "pod", "server")
+	requireFlags(cmd, "pod", "server")
 	return cmd
 }
 
+// checkAddresses returns an error for the first address that is not HOST:PORT.
 func checkAddresses(flag string, addresses ...string) error {
 	for _, address := range addresses {
-		if host, port, err := net.SplitHostPort(address); err != nil || host == "" || port == "" {
+		host, port, err := net.SplitHostPort(address)
+		if err != nil || host == "" || port == "" {
 			return fmt.Errorf("--%s is %q, want HOST:PORT; an IPv6 address needs brackets", flag, address)
 		}
 	}
 	return nil
 }
 
+// addMemberFlags adds --peers, which is required, and --readiness.
 func addMemberFlags(cmd *cobra.Command, peers *[]string, readiness *string) {
 	cmd.Flags().StringSliceVar(peers, "peers", nil, "HOST:PORT of the servers; the set's headless Service names all of them")
 	cmd.Flags().StringVar(readiness, "readiness", "", "address at which to answer the pod's readiness probe over HTTP; empty: none")
-	needFlags(cmd, "peers")
+	requireFlags(cmd, "peers")
 }
 
 func patroniAgentCommand(env Env) *cobra.Command {
@@ -82,7 +84,7 @@ func elasticsearchAgentCommand(env Env) *cobra.Command {
 			return nil
 		})
 	cmd.Aliases = []string{"opensearch"}
-	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long the need to leave must be gone to count as canceled")
+	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long the need to leave must be gone to count as canceled")
 	return cmd
 }
 
@@ -94,12 +96,12 @@ func mysqlAgentCommand(env Env) *cobra.Command {
 			if err := checkAddresses("peers", o.Peers...); err != nil {
 				return err
 			}
-			o.Evict = func(ctx context.Context) error { return evict(ctx, account, o.Pod) }
+			o.Evict = func(ctx context.Context) error { return evictOwnPod(ctx, account, o.Pod) }
 			return mysql.Run(ctx, o)
 		})
 	addMemberFlags(cmd, &o.Peers, &o.Readiness)
 	addAccountFlag(cmd, &account)
-	needFlags(cmd, "secrets")
+	requireFlags(cmd, "secrets")
 	return cmd
 }
 
@@ -107,7 +109,10 @@ func mongodbAgentCommand(env Env) *cobra.Command {
 	var o mongodb.Options
 	cmd := sidecarCommand(env, "mongodb --pod NAME --server HOST:PORT --host HOST:PORT --replica-set NAME --peers HOST:PORT,...",
 		"Add and remove the members of a replica set, and step down before the primary is stopped", &o.Sidecar, func(ctx context.Context) error {
-			if err := cmp.Or(checkAddresses("host", o.Host), checkAddresses("peers", o.Peers...)); err != nil {
+			if err := checkAddresses("host", o.Host); err != nil {
+				return err
+			}
+			if err := checkAddresses("peers", o.Peers...); err != nil {
 				return err
 			}
 			return mongodb.Run(ctx, o)
@@ -115,8 +120,8 @@ func mongodbAgentCommand(env Env) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.Host, "host", "", "HOST:PORT at which members and clients reach the server, also after its pod was replaced")
 	f.StringVar(&o.ReplicaSet, "replica-set", "", "mongod's --replSet")
-	f.DurationVar(&o.UndoAfter, "undo-after", undoAfter, "how long the need to leave must be gone to count as canceled")
+	f.DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long the need to leave must be gone to count as canceled")
 	addMemberFlags(cmd, &o.Peers, &o.Readiness)
-	needFlags(cmd, "host", "replica-set")
+	requireFlags(cmd, "host", "replica-set")
 	return cmd
 }

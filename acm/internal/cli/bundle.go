@@ -14,8 +14,8 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
-// keyFlags are the flags of everything that verifies signatures.
-func keyFlags(f *pflag.FlagSet, key *bundle.KeyFile) {
+// addKeyFlags adds the flags of every command that verifies signatures.
+func addKeyFlags(f *pflag.FlagSet, key *bundle.KeyFile) {
 	f.StringVar(&key.Path, "verification-key", "", "file with the public key (PEM) or secret that every bundle must be signed with; empty: signatures are ignored")
 	f.StringVar(&key.Algorithm, "verification-algorithm", "", "algorithm of the signatures, such as ES256 or HS256 (default "+bundle.DefaultAlgorithm+")")
 	f.StringVar(&key.Scope, "verification-scope", "", "scope that the signatures must claim")
@@ -26,7 +26,7 @@ func bundleCommand() *cobra.Command {
 		Use:   "bundle",
 		Short: "Build, sign and verify bundles as tarballs",
 		Args:  cobra.NoArgs,
-		// Without this a misspelled command would print the help and end with 0.
+		// Without RunE, a misspelled subcommand would print the help and exit with 0.
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(buildCommand(), verifyCommand())
@@ -56,26 +56,26 @@ Test it first: acm test DIR. FILE is replaced in one step, so it may lie in the 
 	f.StringVarP(&file, "output", "o", "", "tarball to write, NAME.tar.gz")
 	f.StringVar(&key.Path, "signing-key", "", "file with the private key (PEM) or secret to sign with; empty: not signed")
 	f.StringVar(&key.Algorithm, "signing-algorithm", bundle.DefaultAlgorithm, "algorithm of the signature, such as ES256 or HS256")
-	needFlags(cmd, "output")
+	requireFlags(cmd, "output")
 	return cmd
 }
 
 // replaceFile replaces a file atomically. On an error the file stays as it was.
 func replaceFile(name string, write func(io.Writer) error) (err error) {
-	// Hidden, so that nobody who watches the folder takes it for a bundle.
-	draft, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".*")
+	// The name starts with a dot, so that an ACM that watches the folder does not load it as a bundle.
+	temp, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".*")
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", name, err)
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, os.Remove(draft.Name()))
+			err = errors.Join(err, os.Remove(temp.Name()))
 		}
 	}()
-	if err := errors.Join(write(draft), draft.Chmod(0o644), draft.Close()); err != nil {
+	if err := errors.Join(write(temp), temp.Chmod(0o644), temp.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(draft.Name(), name); err != nil {
+	if err := os.Rename(temp.Name(), name); err != nil {
 		return fmt.Errorf("writing %s: %w", name, err)
 	}
 	return nil
@@ -97,16 +97,17 @@ code is 1 when not.`,
 			if err != nil {
 				return err
 			}
-			return verify(cmd.OutOrStdout(), args[0], key)
+			return verifySignature(cmd.OutOrStdout(), args[0], key)
 		},
 	}
-	keyFlags(cmd.Flags(), &file)
-	needFlags(cmd, "verification-key")
+	addKeyFlags(cmd.Flags(), &file)
+	requireFlags(cmd, "verification-key")
 	return cmd
 }
 
-func verify(out io.Writer, at string, key *bundle.Key) error {
-	folder, err := onlyFolder(at)
+// verifySignature prints whether the bundle at the path matches its signature. It returns errFailed if it does not.
+func verifySignature(out io.Writer, path string, key *bundle.Key) error {
+	folder, err := onlyFolder(path)
 	if err != nil {
 		return err
 	}
@@ -115,7 +116,7 @@ func verify(out io.Writer, at string, key *bundle.Key) error {
 		err = key.Verify(content)
 	}
 	if err != nil {
-		refused(out, folder.Name, err)
+		printRefusal(out, folder.Name, err)
 		return errFailed
 	}
 	fmt.Fprintf(out, "%s: ok, %d files are as they were signed\n", folder.Name, len(content.Files))

@@ -23,18 +23,19 @@ is refused, and also, though acm serve would take it, when it has no tests or wh
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			out := cmd.OutOrStdout()
-			return eachBundle(cmd.Context(), out, dirs, key, nil, func(gate bundle.Gate, f bundle.Folder) bool { return checkOne(cmd.Context(), out, gate, f) })
+			visit := func(gate bundle.Gate, f bundle.Folder) bool { return checkBundle(cmd.Context(), out, gate, f) }
+			return eachBundle(cmd.Context(), out, dirs, key, nil, visit)
 		},
 	}
-	keyFlags(cmd.Flags(), &key)
+	addKeyFlags(cmd.Flags(), &key)
 	return cmd
 }
 
-// checkOne prints one bundle's problems and warnings, and gives whether it would be put in force and is tested.
-func checkOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder) bool {
+// checkBundle prints one bundle's problems and warnings. It reports whether an ACM would load the bundle, and the bundle is tested.
+func checkBundle(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder) bool {
 	content, err := bundle.Read(f)
 	if err != nil {
-		return refused(out, f.Name, err)
+		return printRefusal(out, f.Name, err)
 	}
 	loaded, _, err := gate.Load(ctx, content)
 	if err != nil {
@@ -45,15 +46,16 @@ func checkOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Fol
 		return false
 	}
 	for _, w := range loaded.Bundle.Warnings {
-		printProblem(out, severity(w), w, content)
+		printProblem(out, warningPrefix(w), w, content)
 	}
-	return conclude(out, f, loaded)
+	return printSummaryLine(out, f, loaded)
 }
 
-// printProblem prints a problem and below it the line that it is about.
-func printProblem(out io.Writer, kind string, p bundle.Problem, c *bundle.Content) {
-	fmt.Fprintf(out, "%s%s\n", kind, p)
-	lines := strings.Split(string(c.Files[strings.TrimPrefix(p.File, c.Name+"/")]), "\n")
+// printProblem prints a problem after the prefix, and below it the source line that has the problem.
+func printProblem(out io.Writer, prefix string, p bundle.Problem, c *bundle.Content) {
+	fmt.Fprintf(out, "%s%s\n", prefix, p)
+	file := strings.TrimPrefix(p.File, c.Name+"/")
+	lines := strings.Split(string(c.Files[file]), "\n")
 	if p.Line > 0 && p.Line <= len(lines) {
 		fmt.Fprintf(out, "%6d | %s\n", p.Line, strings.TrimSpace(lines[p.Line-1]))
 	}

@@ -291,7 +291,7 @@ func TestTheReferenceNamesEveryReasonCodeAndEveryFlag(t *testing.T) {
 	for i := 1; i < values.Len(); i++ {
 		require.Contains(t, string(codes), "`"+acmv1.ReasonCode(values.Get(i).Number()).Code()+"`")
 	}
-	for _, sub := range command(Env{}).Commands() {
+	for _, sub := range rootCommand(Env{}).Commands() {
 		if sub.Name() == "serve" {
 			sub.Flags().VisitAll(func(f *pflag.Flag) { require.Contains(t, serve, "`--"+f.Name+"` | ") })
 		}
@@ -312,7 +312,7 @@ func TestTimeZonesOfPoliciesNeedNoFiles(t *testing.T) {
 }
 
 func TestEveryFlagForAuthorsShowsAnExample(t *testing.T) {
-	for _, sub := range command(Env{}).Commands() {
+	for _, sub := range rootCommand(Env{}).Commands() {
 		switch sub.Name() {
 		case "new", "collect", "eval", "explain", "replay", "preview":
 			sub.Flags().VisitAll(func(f *pflag.Flag) {

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -55,7 +54,7 @@ The command sees one moment. So a leader counts as new, and RabbitMQ's replicas 
 		Example: "  acm collect --bundle bundles/etcd --pod etcd-0=127.0.0.1:2379\n" +
 			"  acm collect --bundle ledger --namespace shop --application ledger -o json > facts.json",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), cmd.OutOrStdout()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.collectAndPrint(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle, or a Policy's file, for example bundles/etcd")
@@ -67,13 +66,18 @@ The command sees one moment. So a leader counts as new, and RabbitMQ's replicas 
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig, for example ~/.kube/config; empty: $KUBECONFIG, or the cluster it runs in")
 	f.StringVar(&o.secrets, "secrets", "", "directory with a folder <namespace>/<application> of credentials, as for serve, for example secrets")
 	f.StringVarP(&o.output, "output", "o", "table", "table or json, for example -o json")
-	needFlags(cmd, "bundle")
+	requireFlags(cmd, "bundle")
 	cmd.MarkFlagsOneRequired("pod", "application")
 	return cmd
 }
 
-func (o *collectOptions) run(ctx context.Context, out io.Writer) error {
-	if err := cmp.Or(checkOutput(o.output), checkSecrets(o.secrets)); err != nil {
+// collectAndPrint runs the bundle's collectors once and prints the facts. It returns an error for each collector that failed as a
+// whole.
+func (o *collectOptions) collectAndPrint(ctx context.Context, out io.Writer) error {
+	if err := checkOutput(o.output); err != nil {
+		return err
+	}
+	if err := checkSecrets(o.secrets); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, collectTimeout)
@@ -82,18 +86,19 @@ func (o *collectOptions) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	read := o.named
+	readPods := o.podsFromFlags
 	if len(o.pods) == 0 {
-		read = o.listed
+		readPods = o.podsFromKubernetes
 	}
-	pods, err := read(ctx, policy.Manifest())
+	pods, err := readPods(ctx, policy.Manifest())
 	if err != nil {
 		return err
 	}
 	if err := o.applyPolicyPorts(pods.Pods); err != nil {
 		return err
 	}
-	found := collect.Once(ctx, allKinds(o.secrets, o.kubeconfig), clock.RealClock{}, decision.ApplicationRef{Namespace: o.namespace, Name: o.application}, policy.Manifest(), pods)
+	application := decision.ApplicationRef{Namespace: o.namespace, Name: o.application}
+	found := collect.Once(ctx, allCollectorKinds(o.secrets, o.kubeconfig), clock.RealClock{}, application, policy.Manifest(), pods)
 	if o.output == "json" {
 		err = printJSON(out, found)
 	} else {
@@ -107,8 +112,8 @@ func (o *collectOptions) run(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-// applyPolicyPorts gives the pods the ports of a Policy's spec.connection, as serve does. A port on the command line comes first: it may be
-// a forwarded one.
+// applyPolicyPorts gives the pods the ports of a Policy's spec.connection, as serve does. A port on the command line takes precedence,
+// because it may be a forwarded one.
 func (o *collectOptions) applyPolicyPorts(pods map[string]*facts.Pod) error {
 	if !isPolicyFile(o.bundle) {
 		return nil
@@ -127,9 +132,9 @@ func (o *collectOptions) applyPolicyPorts(pods map[string]*facts.Pod) error {
 	return nil
 }
 
-// listed are the application's pods in Kubernetes.
-func (o *collectOptions) listed(ctx context.Context, m contract.Manifest) (facts.Changes, error) {
-	config, err := restConfig(o.kubeconfig)
+// podsFromKubernetes lists the application's pods in the API server. It returns an error if there are none.
+func (o *collectOptions) podsFromKubernetes(ctx context.Context, m contract.Manifest) (facts.Changes, error) {
+	config, err := loadKubeconfig(o.kubeconfig)
 	if err != nil {
 		return facts.Changes{}, err
 	}
@@ -144,11 +149,11 @@ func (o *collectOptions) listed(ctx context.Context, m contract.Manifest) (facts
 	return pods, err
 }
 
-// podName is a set's name and an index, perhaps with a replacement number.
+// podName matches a set's name and an index, with an optional incarnation: db-0 or db-0-i2.
 var podName = regexp.MustCompile(`^([a-z0-9][-a-z0-9.]*)-([0-9]{1,6})(?:-i([0-9]{1,6}))?$`)
 
-// named are the servers of --pod.
-func (o *collectOptions) named(ctx context.Context, m contract.Manifest) (facts.Changes, error) {
+// podsFromFlags returns a running, ready pod for each --pod. Without --application, it sets o.application to the first pod's set.
+func (o *collectOptions) podsFromFlags(ctx context.Context, m contract.Manifest) (facts.Changes, error) {
 	pods := map[string]*facts.Pod{}
 	for _, given := range o.pods {
 		name, address, _ := strings.Cut(strings.TrimSpace(given), "=")
@@ -163,28 +168,29 @@ func (o *collectOptions) named(ctx context.Context, m contract.Manifest) (facts.
 		p.Index, _ = strconv.Atoi(parts[2])       //nolint:errcheck // digits
 		p.Incarnation, _ = strconv.Atoi(parts[3]) //nolint:errcheck // digits, or none for 0
 		maps.Copy(p.Annotations, o.annotations)
-		if err := locate(ctx, p, address, m); err != nil {
+		if err := setPodAddress(ctx, p, address, m); err != nil {
 			return facts.Changes{}, fmt.Errorf("--pod %s: %w", given, err)
 		}
-		pods[name], o.application = p, cmp.Or(o.application, p.Set)
+		pods[name] = p
+		o.application = cmp.Or(o.application, p.Set)
 	}
 	return facts.Changes{Pods: pods}, nil
 }
 
-// locate gives the pod its IP address, and the port as the annotations that the manifest's collectors read.
-func locate(ctx context.Context, p *facts.Pod, address string, m contract.Manifest) error {
+// setPodAddress resolves HOST[:PORT] and sets the pod's IP. It writes the port into the annotations that the manifest's collectors
+// read, unless they are set already.
+func setPodAddress(ctx context.Context, p *facts.Pod, address string, m contract.Manifest) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		host = strings.Trim(address, "[]")
-	} else if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		host = strings.Trim(address, "[]") // the address has no port
+	} else if !isValidPort(port) {
 		return fmt.Errorf("the port is %q, want a number from 1 to 65535", port)
 	}
 	found, err := net.DefaultResolver.LookupIP(ctx, "ip", host)
 	if err != nil {
 		return err
 	}
-	// A local server mostly listens on 127.0.0.1 alone, and localhost may begin with ::1.
-	p.IP = found[max(0, slices.IndexFunc(found, func(ip net.IP) bool { return ip.To4() != nil }))].String()
+	p.IP = preferIPv4(found).String()
 	for collector := range m.Collectors {
 		system, _, _ := strings.Cut(collector, "-") // redis-cluster and redis-replication read the port of redis
 		key := "assent.dev/" + system + "-port"
@@ -193,4 +199,20 @@ func locate(ctx context.Context, p *facts.Pod, address string, m contract.Manife
 		}
 	}
 	return nil
+}
+
+func isValidPort(port string) bool {
+	n, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && n != 0
+}
+
+// preferIPv4 returns the first IPv4 address, or else the first address. A local server often listens only on 127.0.0.1, and
+// localhost may resolve to ::1 first.
+func preferIPv4(ips []net.IP) net.IP {
+	for _, ip := range ips {
+		if ip.To4() != nil {
+			return ip
+		}
+	}
+	return ips[0]
 }

@@ -12,10 +12,10 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// maxShards are listed in the table; -o json has all.
+// maxShards is how many shards the table lists. -o json has all.
 const maxShards = 20
 
-// printFacts shows a snapshot to people. What is unknown comes last, since that is what an author looks for.
+// printFacts prints a snapshot as tables. The unknown facts come last, because a policy's author looks for them.
 func printFacts(out io.Writer, s *facts.Snapshot) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	var unknown []string
@@ -27,11 +27,12 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 	}
 	for _, pod := range slices.Sorted(maps.Keys(members)) {
 		m := members[pod]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", pod, orDash(string(m.Role)), known(m.Voter), known(m.Healthy), known(m.CaughtUp), known(m.Lag))
-		unknown = append(unknown, unknownOf(pod, m)...)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", pod, orDash(string(m.Role)), valueOrDash(m.Voter), valueOrDash(m.Healthy), valueOrDash(m.CaughtUp), valueOrDash(m.Lag))
+		unknown = append(unknown, unknownRows(pod, m)...)
 	}
 	printDiskErrors(w, members)
-	switch e := s.Election(); {
+	e := s.Election()
+	switch {
 	case e == nil:
 		unknown = append(unknown, "election\tno collector of the bundle asks who leads, or no server told")
 	case e.Leader != "":
@@ -65,42 +66,45 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 
 func printDiskErrors(w io.Writer, members map[string]*facts.Member) {
 	for _, pod := range slices.Sorted(maps.Keys(members)) {
-		if said := members[pod].DiskError; said != "" {
-			fmt.Fprintf(w, "\nThe disk of %s is full or fails: %q\n", pod, said)
+		if diskError := members[pod].DiskError; diskError != "" {
+			fmt.Fprintf(w, "\nThe disk of %s is full or fails: %q\n", pod, diskError)
 		}
 	}
 }
 
-func known[T any](value *T) string {
+// valueOrDash formats a fact, or returns "-" if it is unknown.
+func valueOrDash[T any](value *T) string {
 	if value == nil {
 		return "-"
 	}
 	return fmt.Sprint(*value)
 }
 
-// unknownOf has one row for each reason. A reason may quote a server, so it is put on one line.
-func unknownOf(pod string, m *facts.Member) []string {
-	fields := map[string][]string{}
+// unknownRows returns one table row for each reason why facts of the member are unknown. A reason may quote a server, so line breaks
+// and unprintable characters become spaces.
+func unknownRows(pod string, m *facts.Member) []string {
+	fieldsByReason := map[string][]string{}
 	for _, field := range slices.Sorted(maps.Keys(m.Unknown)) {
-		fields[m.Unknown[field]] = append(fields[m.Unknown[field]], field)
+		why := m.Unknown[field]
+		fieldsByReason[why] = append(fieldsByReason[why], field)
 	}
 	var rows []string
-	for _, why := range slices.Sorted(maps.Keys(fields)) {
+	for _, why := range slices.Sorted(maps.Keys(fieldsByReason)) {
 		words := strings.FieldsFunc(why, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
-		rows = append(rows, fmt.Sprintf("%s: %s\t%s", pod, strings.Join(fields[why], ", "), strings.Join(words, " ")))
+		rows = append(rows, fmt.Sprintf("%s: %s\t%s", pod, strings.Join(fieldsByReason[why], ", "), strings.Join(words, " ")))
 	}
 	return rows
 }
 
-// printShards lists those first that have a copy out of sync.
+// printShards prints up to maxShards shards. Those with the most replicas out of sync come first.
 func printShards(w io.Writer, shards map[string]*facts.Shard) {
 	if len(shards) == 0 {
 		fmt.Fprintln(w, "\nThere are no shards.")
 		return
 	}
-	behind := func(name string) int { return len(shards[name].Replicas) - len(shards[name].InSync) }
+	outOfSync := func(name string) int { return len(shards[name].Replicas) - len(shards[name].InSync) }
 	names := slices.Sorted(maps.Keys(shards))
-	slices.SortStableFunc(names, func(a, b string) int { return behind(b) - behind(a) })
+	slices.SortStableFunc(names, func(a, b string) int { return outOfSync(b) - outOfSync(a) })
 	fmt.Fprintln(w, "\nSHARD\tLEADER\tREPLICAS\tIN SYNC\tNEEDED")
 	for _, name := range names[:min(len(names), maxShards)] {
 		s := shards[name]

@@ -17,7 +17,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// connection is how a command reaches a running ACM, and which application it is about.
+// connection holds the flags that say how to reach a running ACM, and which application the command is about.
 type connection struct {
 	address, serverName             string
 	tls                             transport.Files
@@ -26,26 +26,26 @@ type connection struct {
 	stderr                          func() io.Writer
 }
 
-func (c *connection) flags(cmd *cobra.Command) {
+func (c *connection) addFlags(cmd *cobra.Command) {
 	c.stderr = cmd.ErrOrStderr
 	f := cmd.Flags()
 	f.StringVar(&c.address, "address", "", "gRPC address of the ACM, for example localhost:50051")
-	tlsFlags(cmd, &c.tls)
+	addTLSFlags(cmd, &c.tls)
 	f.StringVar(&c.serverName, "tls-server-name", "", "name in the ACM's certificate, if --address says another, for example assent-acm.assent-system.svc")
 	f.StringVar(&c.cluster, "cluster", "default", "cluster of the application, as its operator calls it (--cluster), for example prod")
 	f.StringVarP(&c.namespace, "namespace", "n", "", "namespace of the application, for example shop")
 	f.StringVar(&c.application, "application", "", "name of the application, for example ledger")
 	f.DurationVar(&c.timeout, "timeout", 10*time.Second, "how long to wait for the answer, for example 30s")
-	needFlags(cmd, "address")
+	requireFlags(cmd, "address")
 }
 
-// open makes the connection; the first call is the first to reach the ACM.
-func (c *connection) open() (*grpc.ClientConn, error) {
-	shown, err := clientCredentials(c.tls.OrFromEnvironment())
+// newClient creates the gRPC client. It connects only with the first call.
+func (c *connection) newClient() (*grpc.ClientConn, error) {
+	creds, err := clientCredentials(c.tls.OrFromEnvironment())
 	if err != nil {
 		return nil, err
 	}
-	options := append(transport.DialOptions(), grpc.WithTransportCredentials(shown), grpc.WithUnaryInterceptor(c.printWarnings))
+	options := append(transport.DialOptions(), grpc.WithTransportCredentials(creds), grpc.WithUnaryInterceptor(c.printWarnings))
 	if c.serverName != "" {
 		options = append(options, grpc.WithAuthority(c.serverName))
 	}
@@ -56,7 +56,8 @@ func (c *connection) open() (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// printWarnings makes a call, and prints which replicas its answer leaves out.
+// printWarnings is a gRPC interceptor. It prints the warnings in the response's trailer, which name the replicas that the answer
+// leaves out.
 func (c *connection) printWarnings(ctx context.Context, method string, in, out any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	var trailer metadata.MD
 	err := call(ctx, method, in, out, conn, append(options, grpc.Trailer(&trailer))...)
@@ -66,9 +67,10 @@ func (c *connection) printWarnings(ctx context.Context, method string, in, out a
 	return err
 }
 
-// failed adds the ACM's address and a hint to the error of a call.
-func (c *connection) failed(err error) error {
-	s, hint := status.Convert(err), ""
+// callError adds the ACM's address and a hint to the error of a call.
+func (c *connection) callError(err error) error {
+	s := status.Convert(err)
+	hint := ""
 	if transport.WantsTLS(s.Message()) {
 		hint = "; it seems to want TLS: --tls-cert, --tls-key and --tls-ca, or their folder in $ASSENT_TLS"
 	}
@@ -78,6 +80,6 @@ func (c *connection) failed(err error) error {
 	return fmt.Errorf("asking the ACM at %s: %s: %s%s", c.address, s.Code(), s.Message(), hint)
 }
 
-func (c *connection) of(policy string) *acmv1.Application {
+func (c *connection) applicationWithPolicy(policy string) *acmv1.Application {
 	return &acmv1.Application{Cluster: c.cluster, Namespace: c.namespace, Name: c.application, Policy: policy}
 }

@@ -28,25 +28,25 @@ import (
 )
 
 type evalOptions struct {
-	questionOptions
+	offlineOptions
 	output     string
 	printInput bool
 }
 
-// questionOptions say what is asked offline, and of which bundle.
-type questionOptions struct {
+// offlineOptions are the flags that eval and explain share: the bundle, and the operation and facts to evaluate.
+type offlineOptions struct {
 	bundle, facts, operation, now string
-	budget                        time.Duration
-	// warnings goes beside the answer, which may be read by a program.
+	evaluationTimeout             time.Duration
+	// warnings is separate from the output, which a script may parse.
 	warnings io.Writer
 }
 
-func (o *questionOptions) flags(f *pflag.FlagSet) {
+func (o *offlineOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle, or a file with a Policy, for example bundles/etcd")
 	f.StringVar(&o.facts, "facts", "", "file with the facts document, for example facts.json")
 	f.StringVar(&o.operation, "operation", "", "file with the operation, for example operation.yaml")
 	f.StringVar(&o.now, "now", "", "the time to evaluate at, for example 2026-12-01T02:30:00Z")
-	f.DurationVar(&o.budget, "evaluation-budget", time.Second, "time that one evaluation may take, for example 100ms")
+	f.DurationVar(&o.evaluationTimeout, "evaluation-budget", time.Second, "time that one evaluation may take, for example 100ms")
 }
 
 func evalCommand() *cobra.Command {
@@ -81,10 +81,10 @@ The exit code is 0 whatever the verdict, and 1 when there is none.`,
 		},
 	}
 	f := cmd.Flags()
-	o.flags(f)
+	o.addFlags(f)
 	f.StringVarP(&o.output, "output", "o", "table", "table or json (decision-log records), for example -o json")
 	f.BoolVar(&o.printInput, "print-input", false, "print the policy's input of the operation instead of the verdict, for opa eval -i")
-	needFlags(cmd, "bundle", "facts", "operation")
+	requireFlags(cmd, "bundle", "facts", "operation")
 	return cmd
 }
 
@@ -92,15 +92,15 @@ func runEval(ctx context.Context, out io.Writer, o evalOptions) error {
 	if err := checkOutput(o.output); err != nil {
 		return err
 	}
-	policy, name, err := loadPolicy(ctx, o.bundle, o.budget)
+	policy, name, err := loadPolicy(ctx, o.bundle, o.evaluationTimeout)
 	if err != nil {
 		return err
 	}
-	entries, asked, err := o.evaluate(ctx, policy, name)
+	entries, own, err := o.evaluateOperation(ctx, policy, name)
 	if err != nil {
 		return err
 	}
-	return printEntries(out, o, asked, entries)
+	return printEntries(out, o, own, entries)
 }
 
 func checkOutput(output string) error {
@@ -110,8 +110,9 @@ func checkOutput(output string) error {
 	return nil
 }
 
-// evaluate runs a new evaluator. It gives all decisions, and the decision about the operation itself.
-func (o *questionOptions) evaluate(ctx context.Context, policy contract.Policy, name string) ([]contract.Entry, *contract.Entry, error) {
+// evaluateOperation reads the files of --facts and --operation, and evaluates them as one request. It returns all decisions, and the
+// decision about the operation itself.
+func (o *offlineOptions) evaluateOperation(ctx context.Context, policy contract.Policy, name string) ([]contract.Entry, *contract.Entry, error) {
 	seen, now, err := readFacts(o.facts, o.now)
 	if err != nil {
 		return nil, nil, err
@@ -120,26 +121,28 @@ func (o *questionOptions) evaluate(ctx context.Context, policy contract.Policy, 
 	if err != nil {
 		return nil, nil, err
 	}
-	state := file.state(name, seen, now)
+	state := file.toState(name, seen, now)
 	for _, pod := range unknownPods(state, seen) {
 		fmt.Fprintln(o.warnings, "acm: warning: the facts know no pod", pod)
 	}
 	entries := evaluateOnce(ctx, policy, seen, state, now)
-	asked := state.Instances[len(file.InFlight)].Step
-	i := slices.IndexFunc(entries, func(e contract.Entry) bool { return e.Decision.Step == asked })
+	// The steps in flight come first, then the operation itself.
+	ownStep := state.Instances[len(file.InFlight)].Step
+	i := slices.IndexFunc(entries, func(e contract.Entry) bool { return e.Decision.Step == ownStep })
 	if i < 0 {
 		return nil, nil, errors.New("no decision was made")
 	}
 	return entries, &entries[i], nil
 }
 
-func loadPolicy(ctx context.Context, dir string, budget time.Duration) (*engine.Policy, string, error) {
-	gate, err := newGate(budget)
+// loadPolicy loads the bundle or Policy at the path without running its tests. It returns the compiled policy and its name.
+func loadPolicy(ctx context.Context, path string, evaluationTimeout time.Duration) (*engine.Policy, string, error) {
+	gate, err := newGate(evaluationTimeout)
 	if err != nil {
 		return nil, "", err
 	}
-	gate.Untested = true // acm check runs them; here they would take longer than the answer
-	loaded, name, err := loadAny(ctx, gate, dir)
+	gate.Untested = true // acm check runs the tests; here they would take longer than the evaluation
+	loaded, name, err := loadBundleOrPolicy(ctx, gate, path)
 	if err != nil {
 		return nil, "", err
 	}
@@ -164,11 +167,12 @@ func readFacts(file, at string) (*facts.Snapshot, time.Time, error) {
 	if err := checkFile("facts", file, raw, raw, err); err != nil {
 		return nil, time.Time{}, err
 	}
-	now, err := timeFor(at, seen)
+	now, err := evaluationTime(at, seen)
 	return seen, now, err
 }
 
-func timeFor(at string, seen *facts.Snapshot) (time.Time, error) {
+// evaluationTime returns the time of --now. Without that flag, it returns the time of the newest facts.
+func evaluationTime(at string, seen *facts.Snapshot) (time.Time, error) {
 	if at != "" {
 		if t, err := time.Parse(time.RFC3339, at); err == nil {
 			return t, nil
@@ -177,7 +181,7 @@ func timeFor(at string, seen *facts.Snapshot) (time.Time, error) {
 		if err != nil {
 			return time.Time{}, fmt.Errorf("--now is %q, want RFC 3339 or Unix seconds", at)
 		}
-		return unix(seconds), nil
+		return timeFromUnix(seconds), nil
 	}
 	newest := seen.LastChange()
 	for _, c := range seen.Collectors() {
@@ -186,73 +190,86 @@ func timeFor(at string, seen *facts.Snapshot) (time.Time, error) {
 	if newest == 0 {
 		return time.Time{}, errors.New("the facts carry no time; give one with --now")
 	}
-	return unix(newest), nil
+	return timeFromUnix(newest), nil
 }
 
-func unix(seconds float64) time.Time { return time.UnixMicro(int64(seconds * 1e6)).UTC() }
+func timeFromUnix(seconds float64) time.Time { return time.UnixMicro(int64(seconds * 1e6)).UTC() }
 
-// evaluateOnce asks an evaluator of its own. A first request tells it what is in flight and what is asked, before the facts were
-// collected, so that these are not held to be from before the last step or the question. No policy answers it.
+// evaluateOnce evaluates the state with a new evaluator, and returns an entry for each decision.
+//
+// An evaluator does not trust facts that are older than the last step or the request. So it first gets the same request at a time
+// before the facts were collected, which an empty policy answers.
 func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snapshot, state *decision.State, now time.Time) []contract.Entry {
-	log, at := &kept{}, clocktesting.NewFakePassiveClock(now)
-	source := &recorded{Store: storeOf(seen, slices.Collect(maps.Keys(policy.Manifest().Collectors)), now)}
-	ids := 0
-	answering := &onePolicy{rehearsal{policy}}
-	j := evaluator.New(evaluator.Deps{
-		Policies: answering, Facts: source, Clock: at, Log: log,
-		NewID:        func() string { ids++; return "eval-" + strconv.Itoa(ids) },
+	log := &memoryLog{}
+	fakeClock := clocktesting.NewFakePassiveClock(now)
+	wantedCollectors := slices.Collect(maps.Keys(policy.Manifest().Collectors))
+	source := &staticFacts{Store: storeOf(seen, wantedCollectors, now)}
+	lastID := 0
+	newID := func() string {
+		lastID++
+		return "eval-" + strconv.Itoa(lastID)
+	}
+	policies := &singlePolicy{emptyPolicy{policy}}
+	e := evaluator.New(evaluator.Deps{
+		Policies: policies, Facts: source, Clock: fakeClock, Log: log, NewID: newID,
 		Notify:       func(string) {},
 		ExpiresAfter: evaluator.DefaultExpiresAfter, BatchBudget: time.Minute,
 	})
-	at.SetTime(earliest(source.Snapshot(), now).Add(-time.Second))
+
+	fakeClock.SetTime(earliestCollection(source.Snapshot(), now).Add(-time.Second))
 	before := *state
 	before.RequestNumber = 1
 	before.Instances = slices.Clone(state.Instances)
 	for i := range before.Instances {
-		before.Instances[i].Key += " before" // else the answer given here would be repeated
+		before.Instances[i].Key += " before" // with the same key, the second request would get this answer again
 	}
-	j.Evaluate(ctx, &before)
-	at.SetTime(now)
-	log.entries, answering.policy = nil, policy
+	e.Evaluate(ctx, &before)
+
+	fakeClock.SetTime(now)
+	log.entries = nil
+	policies.policy = policy
 	state.RequestNumber = 2
-	return log.all(j.Evaluate(ctx, state), state, now)
+	return log.entriesFor(e.Evaluate(ctx, state), state, now)
 }
 
-// rehearsal is a policy that says nothing.
-type rehearsal struct{ contract.Policy }
+// emptyPolicy has the manifest of another policy, but no rules.
+type emptyPolicy struct{ contract.Policy }
 
 // Evaluate neither objects nor approves.
-func (rehearsal) Evaluate(context.Context, *decision.Question, *facts.Snapshot) decision.Outcome {
+func (emptyPolicy) Evaluate(context.Context, *decision.Question, *facts.Snapshot) decision.Outcome {
 	return decision.Outcome{}
 }
 
-func earliest(s *facts.Snapshot, now time.Time) time.Time {
+// earliestCollection returns the oldest time at which a collector delivered, or now if none delivered earlier.
+func earliestCollection(s *facts.Snapshot, now time.Time) time.Time {
 	for _, c := range s.Collectors() {
-		if c.AsOf > 0 && unix(c.AsOf).Before(now) {
-			now = unix(c.AsOf)
+		if c.AsOf > 0 && timeFromUnix(c.AsOf).Before(now) {
+			now = timeFromUnix(c.AsOf)
 		}
 	}
 	return now
 }
 
-// storeOf makes the snapshot writable, since the request adds the pods that it expects. Facts without collectors are
-// written by hand. They count as just delivered by the wanted collectors.
+// storeOf copies the snapshot into a store, because the evaluator adds the pods that a request expects. If no collector has a
+// time or an error, the facts were written by hand. They then count as just delivered by the wanted collectors.
 func storeOf(s *facts.Snapshot, wanted []string, now time.Time) *facts.Store {
 	sources := s.Collectors()
-	if !slices.ContainsFunc(slices.Collect(maps.Values(sources)), func(c *facts.Source) bool { return c.AsOf > 0 || c.Error != "" }) {
+	hasRun := func(c *facts.Source) bool { return c.AsOf > 0 || c.Error != "" }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(sources)), hasRun) {
 		sources = map[string]*facts.Source{}
 		for _, name := range wanted {
 			sources[name] = &facts.Source{Collector: facts.Collector{OK: true, AsOf: decision.Unix(now)}}
 		}
 	}
-	own := facts.Facts{Election: s.Election()}
+	applicationFacts := facts.Facts{Election: s.Election()}
 	if s.Members() != nil {
-		own.Members = maps.Collect(s.Members().All())
+		applicationFacts.Members = maps.Collect(s.Members().All())
 	}
 	if s.Shards() != nil {
-		own.Shards = maps.Collect(s.Shards().All())
+		applicationFacts.Shards = maps.Collect(s.Shards().All())
 	}
 	c := facts.Changes{At: s.LastChange(), Pods: maps.Collect(s.Pods().All()), Nodes: maps.Collect(s.Nodes().All())}
+	// The first collector other than Kubernetes reports the members, shards and election.
 	owner := ""
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		source := sources[name]
@@ -262,14 +279,14 @@ func storeOf(s *facts.Snapshot, wanted []string, now time.Time) *facts.Store {
 		}
 		if name != facts.Kubernetes && owner == "" {
 			owner = name
-			shared := own
+			reported := applicationFacts
 			if r.Facts != nil {
-				shared.Raw = r.Facts.Raw
+				reported.Raw = r.Facts.Raw
 			}
-			r.Facts = &shared
+			r.Facts = &reported
 		}
 		if r.Facts == nil && source.OK {
-			r.Facts = &facts.Facts{} // It has delivered, and nothing that another one has not.
+			r.Facts = &facts.Facts{} // the collector has delivered, but has no facts of its own
 		}
 		c.Reports = append(c.Reports, r)
 	}
@@ -281,28 +298,29 @@ func storeOf(s *facts.Snapshot, wanted []string, now time.Time) *facts.Store {
 	return store
 }
 
-// recorded is facts that nobody collects any more.
-type recorded struct{ *facts.Store }
+// staticFacts are facts from a file. No collector refreshes them.
+type staticFacts struct{ *facts.Store }
 
 // Configure does nothing.
-func (*recorded) Configure(contract.Manifest) {}
+func (*staticFacts) Configure(contract.Manifest) {}
 
 // Refresh does nothing.
-func (*recorded) Refresh() {}
+func (*staticFacts) Refresh() {}
 
-type onePolicy struct{ policy contract.Policy }
+type singlePolicy struct{ policy contract.Policy }
 
-// Policy gives the one, whatever the name.
-func (o onePolicy) Policy(string) (contract.Policy, *decision.SystemError) { return o.policy, nil }
+// Policy returns the same policy for every name.
+func (o singlePolicy) Policy(string) (contract.Policy, *decision.SystemError) { return o.policy, nil }
 
-type kept struct{ entries []contract.Entry }
+// memoryLog is a decision log in memory.
+type memoryLog struct{ entries []contract.Entry }
 
 // Decided keeps the entry.
-func (k *kept) Decided(e contract.Entry) { k.entries = append(k.entries, e) }
+func (k *memoryLog) Decided(e contract.Entry) { k.entries = append(k.entries, e) }
 
-// all gives an entry for each decision of an answer. What the ACM itself said to the first request already it does not log
-// again, and such a decision has no more to it than the answer tells.
-func (k *kept) all(a decision.Answer, s *decision.State, now time.Time) []contract.Entry {
+// entriesFor returns an entry for each decision of the answer. The evaluator does not log a decision again that it made without the
+// policy for the first request. The entry of such a decision is built from the answer, which has all its details.
+func (k *memoryLog) entriesFor(a decision.Answer, s *decision.State, now time.Time) []contract.Entry {
 	entries := make([]contract.Entry, 0, len(a.Decisions))
 	for _, d := range a.Decisions {
 		i := slices.IndexFunc(k.entries, func(e contract.Entry) bool { return e.Decision.ID == d.ID })
@@ -317,12 +335,13 @@ func (k *kept) all(a decision.Answer, s *decision.State, now time.Time) []contra
 	return entries
 }
 
-func printEntries(out io.Writer, o evalOptions, asked *contract.Entry, entries []contract.Entry) error {
+// printEntries prints the policy's input for the operation itself (--print-input), or else all decisions as JSON or as a table.
+func printEntries(out io.Writer, o evalOptions, own *contract.Entry, entries []contract.Entry) error {
 	switch {
-	case o.printInput && asked.Question == nil:
-		return fmt.Errorf("the policy is not asked: %s", oneLine(asked.Decision.Reasons))
+	case o.printInput && own.Question == nil:
+		return fmt.Errorf("the policy is not asked: %s", joinReasons(own.Decision.Reasons))
 	case o.printInput:
-		return printJSON(out, asked.Question)
+		return printJSON(out, own.Question)
 	case o.output == "json":
 		records := make([]decisionlog.Record, 0, len(entries))
 		for _, e := range entries {
@@ -337,7 +356,7 @@ func printEntries(out io.Writer, o evalOptions, asked *contract.Entry, entries [
 	return printTable(out, decisions)
 }
 
-func oneLine(reasons []decision.Reason) string {
+func joinReasons(reasons []decision.Reason) string {
 	texts := make([]string, 0, len(reasons))
 	for _, r := range reasons {
 		texts = append(texts, r.Code+": "+r.Message)
@@ -351,14 +370,17 @@ func printJSON(out io.Writer, v any) error {
 	return e.Encode(v)
 }
 
+// printTable prints a row for each reason, warning, need and parameter of each decision.
 func printTable(out io.Writer, decisions []decisionlog.Decision) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "VERDICT\tPOD\tTYPE/STAGE\tREASON\tMESSAGE")
 	for _, d := range decisions {
-		verdict, pod, what := string(d.Verdict), d.Pod, string(d.Type)+"/"+string(d.Stage)
+		verdict := string(d.Verdict)
+		pod := d.Pod
+		what := string(d.Type) + "/" + string(d.Stage)
 		row := func(code, message string) {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", verdict, pod, what, code, message)
-			verdict, pod, what = "", "", ""
+			verdict, pod, what = "", "", "" // only the first row of a decision has them
 		}
 		for _, r := range d.Reasons {
 			row(r.Code, r.Message)

@@ -19,7 +19,7 @@ import (
 )
 
 type explainOptions struct {
-	questionOptions
+	offlineOptions
 	log, id string
 }
 
@@ -41,10 +41,10 @@ The decision is made offline from --facts and --operation, as eval makes it, or 
 		},
 	}
 	f := cmd.Flags()
-	o.flags(f)
+	o.addFlags(f)
 	f.StringVar(&o.log, "log", "", "decision log that holds the decision, plain or gzip, - for standard input; for example decisions.jsonl")
 	f.StringVar(&o.id, "id", "", "id of the decision in the log (decision_id), or how it begins, for example 0d3f")
-	needFlags(cmd, "bundle")
+	requireFlags(cmd, "bundle")
 	cmd.MarkFlagsRequiredTogether("facts", "operation")
 	cmd.MarkFlagsRequiredTogether("log", "id")
 	cmd.MarkFlagsOneRequired("facts", "log")
@@ -54,11 +54,11 @@ The decision is made offline from --facts and --operation, as eval makes it, or 
 }
 
 func runExplain(ctx context.Context, in io.Reader, out io.Writer, o explainOptions) error {
-	policy, name, err := loadPolicy(ctx, o.bundle, o.budget)
+	policy, name, err := loadPolicy(ctx, o.bundle, o.evaluationTimeout)
 	if err != nil {
 		return err
 	}
-	r, err := o.record(ctx, in, policy, name)
+	r, err := o.loadDecision(ctx, in, policy, name)
 	if err != nil {
 		return err
 	}
@@ -66,15 +66,15 @@ func runExplain(ctx context.Context, in io.Reader, out io.Writer, o explainOptio
 		return explainWithoutPolicy(out, r)
 	}
 	if o.log != "" {
-		if foreign(r) {
-			return fmt.Errorf("decision %s: %w", r.ID, otherContract(r.Contract))
+		if hasOtherContract(r) {
+			return fmt.Errorf("decision %s: %w", r.ID, otherContractError(r.Contract))
 		}
 		if err := newSchemas().checkComplete(r); err != nil {
 			return err
 		}
 	}
-	if then := r.Revision(); then != policy.Revision() {
-		fmt.Fprintf(out, "decided by %s, explained by %s\n", then, policy.Revision())
+	if r.Revision() != policy.Revision() {
+		fmt.Fprintf(out, "decided by %s, explained by %s\n", r.Revision(), policy.Revision())
 	}
 	replay, err := explain.Trace(ctx, policy, r)
 	if err != nil {
@@ -83,19 +83,19 @@ func runExplain(ctx context.Context, in io.Reader, out io.Writer, o explainOptio
 	if err := replay.Known(); err != nil {
 		return err
 	}
-	e := explanation{out: out, policy: replay}
-	e.decision(&replay.Decision)
+	e := explanationPrinter{out: out, replay: replay}
+	e.printDecision(&replay.Decision)
 	return nil
 }
 
-// record makes the decision, or finds it in the log.
-func (o *explainOptions) record(ctx context.Context, in io.Reader, policy *engine.Policy, name string) (*decisionlog.Record, error) {
+// loadDecision finds the decision in --log. Without that flag, it evaluates --operation.
+func (o *explainOptions) loadDecision(ctx context.Context, in io.Reader, policy *engine.Policy, name string) (*decisionlog.Record, error) {
 	if o.log == "" {
-		_, asked, err := o.evaluate(ctx, policy, name)
+		_, entry, err := o.evaluateOperation(ctx, policy, name)
 		if err != nil {
 			return nil, err
 		}
-		r := decisionlog.RecordOf(*asked, nil, math.MaxInt)
+		r := decisionlog.RecordOf(*entry, nil, math.MaxInt)
 		return &r, nil
 	}
 	found, err := findDecision(in, o.log, o.id)
@@ -105,17 +105,17 @@ func (o *explainOptions) record(ctx context.Context, in io.Reader, policy *engin
 	return found, err
 }
 
-// findDecision gives the decision of a log with an id, or the only one whose id begins like that.
+// findDecision returns the decision of the log that has the id, or else the only one whose id starts with it.
 func findDecision(in io.Reader, log, id string) (*decisionlog.Record, error) {
 	var found *decisionlog.Record
 	var others []string
-	enough := errors.New("found")
+	errExactMatch := errors.New("found")
 	broken, err := readLog(in, log, func(r *decisionlog.Record) error {
 		switch {
 		case r.ID == id:
 			found, others = r, nil
-			return enough
-		case id == "" || !strings.HasPrefix(r.ID, id):
+			return errExactMatch
+		case id == "" || !strings.HasPrefix(r.ID, id): // no match
 		case found == nil:
 			found = r
 		case found.ID != r.ID && !slices.Contains(others, r.ID):
@@ -123,13 +123,14 @@ func findDecision(in io.Reader, log, id string) (*decisionlog.Record, error) {
 		}
 		return nil
 	})
-	const most = 5
+	const maxOthers = 5
 	switch {
-	case err != nil && !errors.Is(err, enough):
+	case err != nil && !errors.Is(err, errExactMatch):
 		return nil, err
 	case len(others) > 0:
+		examples := append([]string{found.ID}, others[:min(maxOthers, len(others))]...)
 		return nil, fmt.Errorf("%s has %d decisions whose id begins with %q, such as %s; give more of it",
-			log, len(others)+1, id, strings.Join(append([]string{found.ID}, others[:min(most, len(others))]...), ", "))
+			log, len(others)+1, id, strings.Join(examples, ", "))
 	case found == nil && broken != nil:
 		return nil, fmt.Errorf("%s has no decision with the id %q among those that can be read; %w", log, id, broken)
 	case found == nil:
@@ -138,82 +139,87 @@ func findDecision(in io.Reader, log, id string) (*decisionlog.Record, error) {
 	return found, nil
 }
 
-func headline(out io.Writer, d *decisionlog.Decision) {
+func printHeadline(out io.Writer, d *decisionlog.Decision) {
 	fmt.Fprintf(out, "%s %s %s/%s\n", d.Verdict, d.Pod, d.Type, d.Stage)
 }
 
+// explainWithoutPolicy prints a decision that the ACM made without evaluating the policy.
 func explainWithoutPolicy(out io.Writer, r *decisionlog.Record) error {
-	headline(out, &r.Decision)
+	printHeadline(out, &r.Decision)
 	for _, reason := range r.Decision.Reasons {
 		fmt.Fprintf(out, "\n%s: %s\n  by the ACM itself; the policy was not asked\n", reason.Code, reason.Message)
 	}
 	return nil
 }
 
-type explanation struct {
+// explanationPrinter prints the rules behind a decision, from a traced evaluation of its input.
+type explanationPrinter struct {
 	out    io.Writer
-	policy *explain.Replay
+	replay *explain.Replay
 }
 
-func (e explanation) decision(d *decisionlog.Decision) {
-	headline(e.out, d)
+// printDecision prints each reason and warning with its rule. If there is no reason, it also prints the rules that approved.
+func (e explanationPrinter) printDecision(d *decisionlog.Decision) {
+	printHeadline(e.out, d)
 	for _, r := range d.Reasons {
-		e.reason("", r)
+		e.printReason("", r)
 	}
 	for _, r := range d.Warnings {
 		kind := "(warning) "
 		if r.Disabled {
 			kind = "(disabled) "
 		}
-		e.reason(kind, r)
+		e.printReason(kind, r)
 	}
 	if len(d.Reasons) > 0 {
 		return
 	}
-	for _, r := range e.policy.Approving() {
-		fmt.Fprintf(e.out, "\napproved by %s\n", described(r))
+	for _, r := range e.replay.Approving() {
+		fmt.Fprintf(e.out, "\napproved by %s\n", describeRule(r))
 	}
-	e.silent()
+	e.printPassedChecks()
 }
 
-func described(r engine.Rule) string {
+// describeRule returns the rule's file and line, and its title if it has one.
+func describeRule(r engine.Rule) string {
 	if r.Title == "" {
 		return r.Place
 	}
 	return r.Place + " " + r.Title
 }
 
-func (e explanation) reason(kind string, r decisionlog.Reason) {
+// printReason prints a reason, the rule that gave it, and the values that the rule read.
+func (e explanationPrinter) printReason(kind string, r decisionlog.Reason) {
 	fmt.Fprintf(e.out, "\n%s%s: %s\n", kind, r.Code, r.Message)
-	rule, ok := e.policy.Origin(r.Code, r.Message)
+	rule, ok := e.replay.Origin(r.Code, r.Message)
 	if !ok {
 		fmt.Fprintln(e.out, "  by the ACM itself")
 		return
 	}
-	fmt.Fprintf(e.out, "  by %s\n", described(rule))
-	for _, look := range e.policy.Reads(rule) {
-		fmt.Fprintf(e.out, "  %s\n", looked(look))
+	fmt.Fprintf(e.out, "  by %s\n", describeRule(rule))
+	for _, read := range e.replay.Reads(rule) {
+		fmt.Fprintf(e.out, "  %s\n", describeRead(read))
 	}
 }
 
-// looked is one line; a large value is cut.
-func looked(l explain.Read) string {
-	const most = 160
+// describeRead formats a value that a rule read as one line. It truncates a large value.
+func describeRead(l explain.Read) string {
+	const maxValueBytes = 160
 	switch {
 	case l.Absent != "":
 		return l.Path + " is absent: " + l.Absent
 	case l.Value == "":
 		return l.Path + " is absent"
-	case len(l.Value) > most:
-		return l.Path + " = " + strings.ToValidUTF8(l.Value[:most], "") + "..."
+	case len(l.Value) > maxValueBytes:
+		return l.Path + " = " + strings.ToValidUTF8(l.Value[:maxValueBytes], "") + "..."
 	}
 	return l.Path + " = " + l.Value
 }
 
-// silent lists who could have objected to an approved step.
-func (e explanation) silent() {
+// printPassedChecks prints the checks and rules that could have objected to an approved step.
+func (e explanationPrinter) printPassedChecks() {
 	fmt.Fprintln(e.out, "\non, and without an objection:")
-	checks := e.policy.Checks()
+	checks := e.replay.Checks()
 	for _, name := range slices.Sorted(maps.Keys(checks)) {
 		options, err := json.Marshal(checks[name])
 		if err != nil {
@@ -221,7 +227,7 @@ func (e explanation) silent() {
 		}
 		fmt.Fprintf(e.out, "  check %s %s\n", name, options)
 	}
-	for _, r := range e.policy.Objections() {
-		fmt.Fprintf(e.out, "  rule %s\n", described(r))
+	for _, r := range e.replay.Objections() {
+		fmt.Fprintf(e.out, "  rule %s\n", describeRule(r))
 	}
 }

@@ -27,11 +27,11 @@ import (
 	"assent.dev/assent/policies"
 )
 
-// originFile has the origin of an exported folder. To opa test it is data that no rule reads.
+// originFile is the file with the exportOrigin of an exported folder. opa test loads it as data that no rule reads.
 var originFile = path.Join(bundle.ExportFolder, "policy.json")
 
-// origin is what the way back needs.
-type origin struct {
+// exportOrigin is what acm policy needs to turn an exported folder back into its Policy.
+type exportOrigin struct {
 	// Policy is the YAML document as it was written.
 	Policy string `json:"policy"`
 	// Base are the files of the bundle that it extends or holds.
@@ -39,7 +39,7 @@ type origin struct {
 }
 
 func exportCommand() *cobra.Command {
-	var name, from string
+	var name, bundlePath string
 	cmd := &cobra.Command{
 		Use:   "export FILE DIR",
 		Short: "Write a Policy as a bundle folder, for opa test",
@@ -53,23 +53,26 @@ FILE may be - for the standard input. DIR must not exist, or be empty.`,
 			if err != nil {
 				return err
 			}
-			files, err := exported(cmd.Context(), p, filepath.Dir(args[0]), from)
-			if err == nil {
-				err = writeFolder(args[1], files)
+			files, err := exportedFiles(cmd.Context(), p, filepath.Dir(args[0]), bundlePath)
+			if err != nil {
+				return err
 			}
-			if err == nil {
-				fmt.Fprintf(cmd.OutOrStdout(), "%[1]s: written\ntest it: opa test %[1]s\nthe way back: acm policy %[1]s\n", args[1])
+			if err := writeFolder(args[1], files); err != nil {
+				return err
 			}
-			return err
+			fmt.Fprintf(cmd.OutOrStdout(), "%[1]s: written\ntest it: opa test %[1]s\nthe way back: acm policy %[1]s\n", args[1])
+			return nil
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "name of the Policy, if the file has several")
-	cmd.Flags().StringVar(&from, "bundle", "", "folder or tarball of the bundle that the Policy extends or downloads, if that is no shipped one")
+	cmd.Flags().StringVar(&bundlePath, "bundle", "", "folder or tarball of the bundle that the Policy extends or downloads, if that is no shipped one")
 	return cmd
 }
 
-func exported(ctx context.Context, p policyDocument, beside, from string) (files map[string][]byte, _ error) {
-	base, err := baseOf(p.Policy, beside, from)
+// exportedFiles returns the files of the exported folder by path: the Policy's bundle and rules, the library for tests, and
+// originFile.
+func exportedFiles(ctx context.Context, p policyDocument, policyDir, bundlePath string) (files map[string][]byte, _ error) {
+	base, err := baseBundleOf(p.Policy, policyDir, bundlePath)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +83,7 @@ func exported(ctx context.Context, p policyDocument, beside, from string) (files
 	if p.Spec.Bundle == nil || size > 0 {
 		files, err = base.Exported(ctx, extension)
 	} else {
-		files, err = withCollected(ctx, base)
+		files, err = filesWithCollectedFacts(ctx, base)
 	}
 	if err != nil {
 		return nil, err
@@ -90,7 +93,7 @@ func exported(ctx context.Context, p policyDocument, beside, from string) (files
 		return nil, err
 	}
 	maps.Copy(files, library)
-	files[originFile], err = json.Marshal(origin{Policy: p.text, Base: textsOf(base.All())})
+	files[originFile], err = json.Marshal(exportOrigin{Policy: p.text, Base: textsOf(base.All())})
 	return files, err
 }
 
@@ -102,7 +105,8 @@ func textsOf(files map[string][]byte) map[string]string {
 	return texts
 }
 
-func withCollected(ctx context.Context, c *bundle.Content) (map[string][]byte, error) {
+// filesWithCollectedFacts returns the bundle's files, and the file of facts that the collectors derive from its recordings.
+func filesWithCollectedFacts(ctx context.Context, c *bundle.Content) (map[string][]byte, error) {
 	files := c.All()
 	rel, text, err := c.CollectedFile(ctx)
 	if rel != "" {
@@ -111,30 +115,33 @@ func withCollected(ctx context.Context, c *bundle.Content) (map[string][]byte, e
 	return files, err
 }
 
-// baseOf is the bundle that a Policy extends or has. From may name it.
-func baseOf(p *v1alpha1.Policy, beside, from string) (*bundle.Content, error) {
+// baseBundleOf returns the bundle that a Policy extends or contains. If bundlePath is not empty, it reads that bundle instead.
+// policyDir is the folder of the Policy's file.
+func baseBundleOf(p *v1alpha1.Policy, policyDir, bundlePath string) (*bundle.Content, error) {
 	switch {
 	case (p.Spec.Extends == "") == (p.Spec.Bundle == nil):
 		return nil, errors.New("spec: write either extends or bundle")
-	case from != "":
-		folder, err := onlyFolder(from)
+	case bundlePath != "":
+		folder, err := onlyFolder(bundlePath)
 		if err != nil {
 			return nil, err
 		}
 		return bundle.Read(folder)
 	case p.Spec.Extends != "":
-		return extendedBundle(beside, p.Spec.Extends)
+		return extendedBundle(policyDir, p.Spec.Extends)
 	case p.Spec.Bundle.Files == nil:
 		return nil, errors.New("spec.bundle: its files are elsewhere; give the bundle's folder or tarball, to acm export as --bundle, or run kubectl apply --dry-run=server")
 	}
 	return teampolicy.Inline(p.Spec.Bundle)
 }
 
-// writeFolder overwrites nothing.
+// writeFolder writes the files into dir. It refuses a folder that is not empty, so it overwrites nothing.
 func writeFolder(dir string, files map[string][]byte) error {
-	if there, err := os.ReadDir(dir); len(there) > 0 {
+	entries, err := os.ReadDir(dir)
+	if len(entries) > 0 {
 		return fmt.Errorf("%s is not empty and is left as it is; name a new folder", dir)
-	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, rel := range slices.Sorted(maps.Keys(files)) {
@@ -145,26 +152,32 @@ func writeFolder(dir string, files map[string][]byte) error {
 	return nil
 }
 
+// writeFile writes a file below dir, and creates its parent folders. It refuses a path that leads out of dir.
 func writeFile(dir, rel string, text []byte) error {
 	if !filepath.IsLocal(rel) {
 		return fmt.Errorf("%.80q is no path within a folder", rel)
 	}
 	file := filepath.Join(dir, filepath.FromSlash(rel))
-	return cmp.Or(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644))
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(file, text, 0o644)
 }
 
-// imported is the Policy that a folder was exported from, with the folder's edits and the bundle below them. The text is empty once
-// something is edited. The Policy is nil for any other folder.
-func imported(ctx context.Context, dir string) (p policyDocument, base *bundle.Content, err error) {
+// importPolicy reads a folder that acm export wrote. It returns the Policy with the folder's edits, and the bundle that the Policy is
+// based on. p.text is empty if anything was edited. For any other folder, p.Policy is nil.
+func importPolicy(ctx context.Context, dir string) (p policyDocument, base *bundle.Content, err error) {
 	raw, err := os.ReadFile(filepath.Join(dir, originFile))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return p, nil, nil // a plain bundle or a tarball, whose reader tells any problem
-	} else if err != nil {
+		return p, nil, nil // a plain bundle or a tarball, whose reader reports any problem
+	}
+	if err != nil {
 		return p, nil, err
 	}
-	var o origin
+	var o exportOrigin
 	var all []policyDocument
-	if err = json.Unmarshal(raw, &o); err == nil {
+	err = json.Unmarshal(raw, &o)
+	if err == nil {
 		all, err = appendPolicies(nil, []byte(o.Policy))
 	}
 	if err != nil || len(all) != 1 {
@@ -175,49 +188,57 @@ func imported(ctx context.Context, dir string) (p policyDocument, base *bundle.C
 	for rel, text := range o.Base {
 		files[rel] = []byte(text)
 	}
-	base, err1 := bundle.ContentOf(bundle.ExportFolder, files)
-	folder, err2 := bundle.Read(bundle.Folder{Name: filepath.Base(dir), Path: dir})
-	was, size, err3 := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
-	if err := cmp.Or(err1, err2, err3); err != nil {
+	base, baseErr := bundle.ContentOf(bundle.ExportFolder, files)
+	folder, folderErr := bundle.Read(bundle.Folder{Name: filepath.Base(dir), Path: dir})
+	exported, size, extensionErr := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	if err := cmp.Or(baseErr, folderErr, extensionErr); err != nil {
 		return p, nil, err
 	}
 	if p.Spec.Bundle != nil && size == 0 {
-		return importedWhole(ctx, p, base, folder)
+		return importWholeBundle(ctx, p, base, folder)
 	}
-	now, err := base.Imported(ctx, was, folder)
+	edited, err := base.Imported(ctx, exported, folder)
 	if err != nil {
 		return p, nil, err
 	}
-	before, rules := p.Spec.PolicyRules.DeepCopy(), &p.Spec.PolicyRules
-	rules.Rego, rules.Tests = now.Rego, now.Tests
-	for field, text := range map[**runtime.RawExtension][]byte{
-		&rules.Checks: now.Checks, &rules.Collectors: now.Collectors, &rules.Groups: now.Groups, &rules.Overrides: now.Overrides, &rules.Recordings: now.Recordings,
-	} {
-		if *field = nil; len(text) > 0 {
-			*field = &runtime.RawExtension{Raw: text}
-		}
-	}
+	before := p.Spec.PolicyRules.DeepCopy()
+	rules := &p.Spec.PolicyRules
+	rules.Rego = edited.Rego
+	rules.Tests = edited.Tests
+	rules.Checks = rawExtensionOrNil(edited.Checks)
+	rules.Collectors = rawExtensionOrNil(edited.Collectors)
+	rules.Groups = rawExtensionOrNil(edited.Groups)
+	rules.Overrides = rawExtensionOrNil(edited.Overrides)
+	rules.Recordings = rawExtensionOrNil(edited.Recordings)
 	if !reflect.DeepEqual(before, rules) {
 		p.text = ""
 	}
 	return p, base, nil
 }
 
-// importedWhole is imported for a Policy that adds nothing to its own bundle.
-func importedWhole(ctx context.Context, p policyDocument, base, folder *bundle.Content) (policyDocument, *bundle.Content, error) {
-	written, err := withCollected(ctx, base)
+func rawExtensionOrNil(text []byte) *runtime.RawExtension {
+	if len(text) == 0 {
+		return nil
+	}
+	return &runtime.RawExtension{Raw: text}
+}
+
+// importWholeBundle is importPolicy for a Policy that adds no rules to its own bundle. The edited folder replaces spec.bundle.files.
+func importWholeBundle(ctx context.Context, p policyDocument, base, folder *bundle.Content) (policyDocument, *bundle.Content, error) {
+	written, err := filesWithCollectedFacts(ctx, base)
 	switch {
 	case err != nil || maps.EqualFunc(written, folder.All(), bundle.SameText):
 		return p, base, err
 	case p.Spec.Bundle.Files == nil:
 		return p, nil, errors.New("the Policy's bundle is elsewhere, so the edits cannot go into it; publish the folder there, as acm bundle build packs it")
 	}
-	p.text, p.Spec.Bundle.Files = "", textsOf(folder.All())
+	p.text = ""
+	p.Spec.Bundle.Files = textsOf(folder.All())
 	return p, folder, nil
 }
 
-// yaml keeps the comments and the order of a Policy that is unchanged.
-func (p policyDocument) yaml() ([]byte, error) {
+// toYAML returns the Policy as YAML. An unchanged Policy keeps its text, with its comments and order.
+func (p policyDocument) toYAML() ([]byte, error) {
 	if p.text != "" {
 		return []byte(p.text), nil
 	}

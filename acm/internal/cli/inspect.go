@@ -42,9 +42,9 @@ the Secret assent-ask.`,
 			"  acm inspect --address localhost:50051 --namespace shop --application ledger\n" +
 			"  acm inspect --address localhost:50051 --namespace shop --application ledger --facts > facts.json",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), cmd.OutOrStdout()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.inspectACM(cmd.Context(), cmd.OutOrStdout()) },
 	}
-	o.flags(cmd)
+	o.addFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&o.facts, "facts", false, "print only the application's facts, as JSON")
 	f.BoolVar(&o.watch, "watch", false, "print decisions as they are made; --timeout does not end it")
@@ -54,42 +54,44 @@ the Secret assent-ask.`,
 	return cmd
 }
 
-func (o *inspectOptions) run(ctx context.Context, out io.Writer) error {
+// inspectACM prints all applications, one application, its facts, or the stream of decisions, as the flags select.
+func (o *inspectOptions) inspectACM(ctx context.Context, out io.Writer) error {
 	if err := checkOutput(o.output); err != nil {
 		return err
 	}
 	if o.facts && o.application == "" {
 		return errors.New("--facts are those of one application: add --namespace and --application")
 	}
-	conn, err := o.open()
+	conn, err := o.newClient()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	client := acmv1.NewInspectServiceClient(conn)
 	if o.watch {
-		return o.follow(ctx, out, client)
+		return o.watchDecisions(ctx, out, client)
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	if o.application == "" {
 		all, err := client.ListApplications(ctx, &acmv1.ListApplicationsRequest{})
 		if err != nil {
-			return o.failed(err)
+			return o.callError(err)
 		}
-		return o.print(out, all, func(w io.Writer) { printApplications(w, all.GetApplications()) })
+		return o.printResponse(out, all, func(w io.Writer) { printApplications(w, all.GetApplications()) })
 	}
-	one, err := client.GetApplication(ctx, &acmv1.GetApplicationRequest{Application: o.of("")})
+	one, err := client.GetApplication(ctx, &acmv1.GetApplicationRequest{Application: o.applicationWithPolicy("")})
 	if err != nil {
-		return o.failed(err)
+		return o.callError(err)
 	}
 	if o.facts {
 		return printMessage(out, one.GetFacts())
 	}
-	return o.print(out, one, func(w io.Writer) { printApplication(w, one) })
+	return o.printResponse(out, one, func(w io.Writer) { printApplication(w, one) })
 }
 
-func (o *inspectOptions) print(out io.Writer, m proto.Message, table func(io.Writer)) error {
+// printResponse prints the response as JSON, or else calls table to print it.
+func (o *inspectOptions) printResponse(out io.Writer, m proto.Message, table func(io.Writer)) error {
 	if o.output == "json" {
 		return printMessage(out, m)
 	}
@@ -103,13 +105,14 @@ func printMessage(out io.Writer, m proto.Message) error {
 	if err != nil {
 		return fmt.Errorf("writing JSON: %w", err)
 	}
-	return printJSON(out, json.RawMessage(text)) // its own spacing changes from run to run
+	return printJSON(out, json.RawMessage(text)) // protojson's spacing changes from run to run
 }
 
-func (o *inspectOptions) follow(ctx context.Context, out io.Writer, client acmv1.InspectServiceClient) error {
-	stream, err := client.WatchDecisions(ctx, &acmv1.WatchDecisionsRequest{Application: o.of("")})
+// watchDecisions prints each decision of the stream until ctx ends or the stream fails.
+func (o *inspectOptions) watchDecisions(ctx context.Context, out io.Writer, client acmv1.InspectServiceClient) error {
+	stream, err := client.WatchDecisions(ctx, &acmv1.WatchDecisionsRequest{Application: o.applicationWithPolicy("")})
 	if err != nil {
-		return o.failed(err)
+		return o.callError(err)
 	}
 	for {
 		r, err := stream.Recv()
@@ -117,12 +120,12 @@ func (o *inspectOptions) follow(ctx context.Context, out io.Writer, client acmv1
 			return nil
 		}
 		if err != nil {
-			return o.failed(err)
+			return o.callError(err)
 		}
 		if o.output == "json" {
 			err = printMessage(out, r)
 		} else {
-			_, err = fmt.Fprintln(out, lineOf(r))
+			_, err = fmt.Fprintln(out, formatDecision(r))
 		}
 		if err != nil {
 			return err
@@ -130,10 +133,11 @@ func (o *inspectOptions) follow(ctx context.Context, out io.Writer, client acmv1
 	}
 }
 
-// lineOf is a decision in one line.
-func lineOf(r *acmv1.WatchDecisionsResponse) string {
+// formatDecision formats a decision as one line.
+func formatDecision(r *acmv1.WatchDecisionsResponse) string {
 	d := r.GetDecision()
-	line := []string{clockOf(r.GetTime()), r.GetApplication().GetNamespace() + "/" + r.GetApplication().GetName(), d.GetVerdict().Code(), d.GetPod(), d.GetStage().Code()}
+	application := r.GetApplication().GetNamespace() + "/" + r.GetApplication().GetName()
+	line := []string{formatTime(r.GetTime()), application, d.GetVerdict().Code(), d.GetPod(), d.GetStage().Code()}
 	for _, reason := range d.GetReasons() {
 		line = append(line, reason.GetCode()+": "+reason.GetMessage())
 	}
@@ -144,23 +148,23 @@ func printApplications(w io.Writer, all []*acmv1.ApplicationStatus) {
 	fmt.Fprintln(w, "APPLICATION\tPOLICY\tREVISION\tDECIDES\tLAST ASKED\tPROBLEM")
 	for _, a := range all {
 		fmt.Fprintf(w, "%s/%s\t%s\t%s\t%s\t%s\t%s\n", a.GetApplication().GetNamespace(), a.GetApplication().GetName(), a.GetApplication().GetPolicy(),
-			orDash(a.GetBundleRevision()), decides(a), clockOf(a.GetLastEvaluate()), problems(a))
+			orDash(a.GetBundleRevision()), decidesColumn(a), formatTime(a.GetLastEvaluate()), problemColumn(a))
 	}
 }
 
-// decides is "here" for every application, unless the ACM keeps Leases.
-func decides(a *acmv1.ApplicationStatus) string {
+// decidesColumn returns the column DECIDES. It is "here" for every application, unless the ACM keeps Leases.
+func decidesColumn(a *acmv1.ApplicationStatus) string {
 	switch {
 	case a.GetDeciding():
 		return "here"
 	case a.GetLeaseError() != "":
-		// Another replica may be as badly off.
+		// The other replicas may fail to get the Lease too.
 		return "not here"
 	}
 	return "another replica"
 }
 
-func problems(a *acmv1.ApplicationStatus) string {
+func problemColumn(a *acmv1.ApplicationStatus) string {
 	var all []string
 	if a.GetLeaseError() != "" {
 		all = append(all, "Lease: "+a.GetLeaseError())
@@ -173,7 +177,7 @@ func problems(a *acmv1.ApplicationStatus) string {
 
 func orDash(s string) string { return cmp.Or(s, "-") }
 
-func clockOf(t *timestamppb.Timestamp) string {
+func formatTime(t *timestamppb.Timestamp) string {
 	if t == nil {
 		return "-"
 	}
@@ -184,25 +188,25 @@ func printApplication(w io.Writer, a *acmv1.GetApplicationResponse) {
 	printApplications(w, []*acmv1.ApplicationStatus{a.GetStatus()})
 	fmt.Fprintln(w, "\nCOLLECTOR\tWELL\tFACTS OF\tERROR")
 	for _, c := range a.GetCollectors() {
-		fmt.Fprintf(w, "%s\t%t\t%s\t%s\n", c.GetName(), c.GetOk(), clockOf(c.GetAsOf()), orDash(c.GetError()))
+		fmt.Fprintf(w, "%s\t%t\t%s\t%s\n", c.GetName(), c.GetOk(), formatTime(c.GetAsOf()), orDash(c.GetError()))
 	}
 	if all := a.GetReservations(); len(all) > 0 {
 		fmt.Fprintln(w, "\nAPPROVED\tSTAGE\tOPERATION\tCOUNTS UNTIL")
 		for _, r := range all {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", r.GetPod(), r.GetStage().Code(), r.GetOperation(), clockOf(r.GetExpiresAt()))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", r.GetPod(), r.GetStage().Code(), r.GetOperation(), formatTime(r.GetExpiresAt()))
 		}
 	}
 	if all := a.GetChanges(); len(all) > 0 {
 		fmt.Fprintln(w, "\nCHANGED\tWHAT\tHOW")
 		for _, c := range all {
-			fmt.Fprintf(w, "%s\t%s\t%s\n", clockOf(c.GetTime()), c.GetSubject(), strings.Join(c.GetDifferences(), ", "))
+			fmt.Fprintf(w, "%s\t%s\t%s\n", formatTime(c.GetTime()), c.GetSubject(), strings.Join(c.GetDifferences(), ", "))
 		}
 	}
 	if c := a.GetCandidate(); c != nil {
 		fmt.Fprintln(w, "\nCANDIDATE\tSAME\tDIFFERENT\tNOT COMPARED\tPROBLEM")
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", orDash(c.GetBundleRevision()), c.GetSame(), c.GetDifferent(), c.GetUnknown()+c.GetDropped(), orDash(c.GetBundleError()))
 		for _, d := range c.GetDisagreements() {
-			fmt.Fprintf(w, "%s\t%s\tdid: %s\twould: %s\t\n", clockOf(d.GetTime()), d.GetPod(), d.GetDid(), d.GetWould())
+			fmt.Fprintf(w, "%s\t%s\tdid: %s\twould: %s\t\n", formatTime(d.GetTime()), d.GetPod(), d.GetDid(), d.GetWould())
 		}
 	}
 }

@@ -26,13 +26,13 @@ func TestInspectFollowsDecisionsAndNoPreviews(t *testing.T) {
 	read, write := io.Pipe()
 	defer write.Close()
 	ended, lines := make(chan error, 1), make(chan string, 100)
-	go func() { ended <- o.run(ctx, write) }()
+	go func() { ended <- o.inspectACM(ctx, write) }()
 	go func() {
 		for s := bufio.NewScanner(read); s.Scan(); {
 			lines <- s.Text()
 		}
 	}()
-	conn, err := o.open()
+	conn, err := o.newClient()
 	require.NoError(t, err)
 	defer conn.Close()
 	number, line := uint64(0), ""
@@ -41,7 +41,7 @@ func TestInspectFollowsDecisionsAndNoPreviews(t *testing.T) {
 		require.Zero(t, code, out)
 		number++ // a new Operation each time: a repeated defer is streamed once, perhaps before the stream is open
 		_, err := acmv1.NewClusterManagerServiceClient(conn).Evaluate(ctx, &acmv1.EvaluateRequest{
-			Application: o.of("app"), Session: &acmv1.Session{Id: "s", Term: 1, Age: durationpb.New(time.Hour)}, RequestNumber: number,
+			Application: o.applicationWithPolicy("app"), Session: &acmv1.Session{Id: "s", Term: 1, Age: durationpb.New(time.Hour)}, RequestNumber: number,
 			Instances: []*acmv1.Instance{{
 				Operation: fmt.Sprint("app-0-dep-", number), Type: acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, Stage: acmv1.Stage_STAGE_REMOVE,
 				State: acmv1.InstanceState_INSTANCE_STATE_WAITING, Set: "app", Pod: "app-1", Index: 1, WaitingSince: timestamppb.Now(), Key: "k",
@@ -75,10 +75,10 @@ func TestInspectShowsWhatARunningACMSees(t *testing.T) {
 	code, _ = inspect(one...)
 	require.Equal(t, 1, code, "a preview leaves nothing")
 	operator := connection{address: address, cluster: "default", namespace: "default", application: "app"}
-	conn, err := operator.open()
+	conn, err := operator.newClient()
 	require.NoError(t, err)
 	defer conn.Close()
-	_, err = acmv1.NewClusterManagerServiceClient(conn).Evaluate(t.Context(), &acmv1.EvaluateRequest{Application: operator.of("app")})
+	_, err = acmv1.NewClusterManagerServiceClient(conn).Evaluate(t.Context(), &acmv1.EvaluateRequest{Application: operator.applicationWithPolicy("app")})
 	require.NoError(t, err)
 
 	code, out = inspect()

@@ -15,43 +15,46 @@ import (
 // headerTimeout keeps a silent client from holding a connection of the small HTTP servers.
 const headerTimeout = 5 * time.Second
 
-// page is a small HTTP server with its listener, and the flag that gave its address.
-type page struct {
+// httpServer is a small HTTP server with its listener, and the flag that gave its address.
+type httpServer struct {
 	*http.Server
 	flag     string
 	listener net.Listener
 }
 
-// listen takes all addresses, or none.
-func (p *process) listen(o serveOptions, console http.Handler) (err error) {
-	if p.listener, err = listenAt("listen", o.listen); err != nil {
+// openListeners listens on the gRPC address and the HTTP addresses. If one fails, it closes all others.
+func (p *process) openListeners(o serveOptions, console http.Handler) (err error) {
+	p.listener, err = listenAt("listen", o.listen)
+	if err != nil {
 		return err
 	}
-	for _, w := range []struct {
+	for _, endpoint := range []struct {
 		flag, address string
 		handler       http.Handler
 	}{
-		{"metrics", o.metrics, server.MetricsHandler(p.registry())},
-		{"health", o.health, server.HealthHandler(p.ready, p.problems)},
-		{"pprof", o.pprof, profiles()},
+		{"metrics", o.metrics, server.MetricsHandler(p.metricsRegistry())},
+		{"health", o.health, server.HealthHandler(p.isReady, p.listProblems)},
+		{"pprof", o.pprof, pprofHandler()},
 		{"console", o.console, console},
 	} {
-		if w.address == "" {
+		if endpoint.address == "" {
 			continue
 		}
-		l, err := listenAt(w.flag, w.address)
+		l, err := listenAt(endpoint.flag, endpoint.address)
 		if err != nil {
 			_ = p.listener.Close()
-			for _, earlier := range p.web {
+			for _, earlier := range p.httpServers {
 				_ = earlier.listener.Close()
 			}
 			return err
 		}
-		p.web = append(p.web, page{&http.Server{Addr: w.address, Handler: w.handler, ReadHeaderTimeout: headerTimeout}, w.flag, l})
+		httpd := &http.Server{Addr: endpoint.address, Handler: endpoint.handler, ReadHeaderTimeout: headerTimeout}
+		p.httpServers = append(p.httpServers, httpServer{httpd, endpoint.flag, l})
 	}
 	return nil
 }
 
+// listenAt listens on a TCP address. Its error names the flag.
 func listenAt(flag, address string) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
@@ -63,8 +66,8 @@ func listenAt(flag, address string) (net.Listener, error) {
 	return l, nil
 }
 
-// profiles are Go's own, under the paths that its tools know.
-func profiles() http.Handler {
+// pprofHandler serves Go's profiles at the paths that go tool pprof expects.
+func pprofHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)

@@ -10,16 +10,16 @@ import (
 	"assent.dev/assent/acm/internal/policies/engine"
 )
 
-// newGate is the load gate with the library that is built in: one for serve, eval and test, so that they agree.
-func newGate(budget time.Duration) (bundle.Gate, error) {
+// newGate returns the load gate with the built-in library. serve, eval and test all use it, so they accept the same bundles.
+func newGate(evaluationCPULimit time.Duration) (bundle.Gate, error) {
 	library, err := bundle.BuiltInLibrary()
 	if err != nil {
 		return bundle.Gate{}, err
 	}
-	return engine.Gate(library, budget), nil
+	return engine.Gate(library, evaluationCPULimit), nil
 }
 
-// onlyFolder finds the one bundle at a path.
+// onlyFolder returns the bundle at a path. It returns an error unless there is exactly one.
 func onlyFolder(dir string) (bundle.Folder, error) {
 	found, err := bundle.Folders(dir)
 	if err != nil {
@@ -31,21 +31,21 @@ func onlyFolder(dir string) (bundle.Folder, error) {
 	return found[0], nil
 }
 
-// loadAny loads the one bundle or Policy at a path, and gives the name by which sets choose it.
-func loadAny(ctx context.Context, gate bundle.Gate, at string) (*bundle.Loaded, string, error) {
-	if !isPolicyFile(at) {
-		loaded, err := loadFolder(ctx, gate, at)
+// loadBundleOrPolicy loads the one bundle or Policy at a path. It also returns the name by which sets select it.
+func loadBundleOrPolicy(ctx context.Context, gate bundle.Gate, path string) (*bundle.Loaded, string, error) {
+	if !isPolicyFile(path) {
+		loaded, err := loadFolder(ctx, gate, path)
 		if err != nil {
 			return nil, "", err
 		}
 		return loaded, loaded.Bundle.Manifest.Policy, nil
 	}
-	p, err := onlyPolicy(at)
+	p, err := onlyPolicy(path)
 	if err != nil {
 		return nil, "", err
 	}
-	loaded, _, err := loadObject(ctx, gate, at, p)
-	return loaded, p.Name, invalid(err)
+	loaded, _, err := loadPolicyObject(ctx, gate, path, p)
+	return loaded, p.Name, asBundleInvalid(err)
 }
 
 func loadFolder(ctx context.Context, gate bundle.Gate, dir string) (*bundle.Loaded, error) {
@@ -55,13 +55,14 @@ func loadFolder(ctx context.Context, gate bundle.Gate, dir string) (*bundle.Load
 	}
 	content, err := bundle.Read(folder)
 	if err != nil {
-		return nil, invalid(err)
+		return nil, asBundleInvalid(err)
 	}
 	loaded, _, err := gate.Load(ctx, content)
-	return loaded, invalid(err)
+	return loaded, asBundleInvalid(err)
 }
 
-func invalid(err error) error {
+// asBundleInvalid prefixes an error with the reason code bundle.invalid. It returns nil for nil.
+func asBundleInvalid(err error) error {
 	if err == nil {
 		return nil
 	}

@@ -21,7 +21,7 @@ import (
 //go:embed skeleton
 var skeleton embed.FS
 
-// skeletonFiles are the bundle's files by where they come from.
+// skeletonFiles maps each template to its name in the new bundle.
 var skeletonFiles = []struct{ from, to string }{
 	{"manifest.json", ".manifest"},
 	{"policy.rego.txt", "policy.rego"},
@@ -36,7 +36,7 @@ var (
 	beforeLetter = regexp.MustCompile(`^[^a-z]+`)
 )
 
-// nextSteps takes the bundle's folder, its name as a Policy, and its name in the ACM.
+// nextSteps is a format with three arguments: the bundle's folder, its name as a Policy, and its name in the ACM.
 const nextSteps = `%[1]s: bundle created
 try it: acm test %[1]s
 write its name in the label assent.dev/policy, or in spec.policy:
@@ -65,9 +65,9 @@ when the ACM loads it, and session-cache when acm policy ships it as a Policy.`,
 // runNew writes the bundle into a folder of its own below parent.
 func runNew(out io.Writer, name, parent string) error {
 	if !bundleName.MatchString(name) {
-		return fmt.Errorf("the name %q: want lower-case letters, digits and single hyphens, beginning with a letter, such as %q", name, properName(name))
+		return fmt.Errorf("the name %q: want lower-case letters, digits and single hyphens, beginning with a letter, such as %q", name, suggestName(name))
 	}
-	if tested, ends := strings.CutSuffix(name, "test"); ends && strings.TrimRight(tested, "-_") != tested {
+	if strings.HasSuffix(name, "-test") || strings.HasSuffix(name, "_test") {
 		return fmt.Errorf("the name %q: a name that ends in test is that of another bundle's tests; take one such as %q", name, name+"-app")
 	}
 	dir := filepath.Join(parent, name)
@@ -95,8 +95,8 @@ func runNew(out io.Writer, name, parent string) error {
 	return nil
 }
 
-// properName is the nearest name that is allowed.
-func properName(name string) string {
+// suggestName returns the nearest valid name of a bundle.
+func suggestName(name string) string {
 	near := notInAName.ReplaceAllString(strings.ToLower(name), "-")
 	near = strings.Trim(beforeLetter.ReplaceAllString(near, ""), "-")
 	return cmp.Or(near, "ledger")

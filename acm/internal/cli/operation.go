@@ -20,8 +20,8 @@ import (
 	"assent.dev/assent/acm/internal/policies/bundle"
 )
 
-// operationFile is what eval is asked, in YAML or JSON: one step, and whatever else of the application's state
-// matters. All but type and pod have defaults from the facts.
+// operationFile is the file of --operation, in YAML or JSON: one step, and whatever else of the application's state matters. All but
+// type and pod have defaults from the facts.
 type operationFile struct {
 	step `json:",inline"`
 	// Application defaults to the name of the step's set in namespace default, evaluated by the given bundle.
@@ -29,7 +29,7 @@ type operationFile struct {
 		Name           string `json:"name"`
 		Namespace      string `json:"namespace"`
 		MaxUnavailable *int   `json:"max_unavailable"`
-		// Bootstrapping: no pod has ever been available.
+		// Bootstrapping is true if no pod has ever been available.
 		Bootstrapping bool `json:"bootstrapping"`
 	} `json:"application"`
 	// Sets default to what the facts' pods show, with max_unavailable 1.
@@ -40,13 +40,13 @@ type operationFile struct {
 	} `json:"sets"`
 	// InFlight are steps that execute: they count as if they had happened.
 	InFlight []step `json:"in_flight"`
-	// Waiting are steps that are asked about in the same request.
+	// Waiting are further steps that wait for a decision in the same request.
 	Waiting []step `json:"waiting"`
 	// Disabled switches checks or reason codes off.
 	Disabled []struct {
 		Name string `json:"name"`
 		Set  string `json:"set"`
-		// Indices of the set that it is limited to; all when empty.
+		// Indices limits the entry to these indices of the set. Empty means all.
 		Indices []int  `json:"indices"`
 		By      string `json:"by"`
 		Why     string `json:"why"`
@@ -71,14 +71,14 @@ type step struct {
 	DeletesData  bool      `json:"deletes_data"`
 	WaitingSince time.Time `json:"waiting_since"`
 	Deadline     time.Time `json:"deadline"`
-	// OutOfService: an earlier stage took the pod out of service.
+	// OutOfService is true if an earlier stage took the pod out of service.
 	OutOfService bool `json:"out_of_service"`
-	// KubernetesWouldWait: the StatefulSet controller alone would not update this unready pod.
+	// KubernetesWouldWait is true if the StatefulSet controller alone would not update this unready pod.
 	KubernetesWouldWait bool `json:"kubernetes_would_wait"`
 	// Counterpart is the other pod of a swap.
 	Counterpart string `json:"counterpart"`
-	// OldClaims exist already and would be used by the pod.
-	OldClaims []struct {
+	// OldPVCs exist already and would be used by the pod.
+	OldPVCs []struct {
 		Name    string    `json:"name"`
 		Created time.Time `json:"created"`
 	} `json:"old_claims"`
@@ -86,19 +86,21 @@ type step struct {
 	ImagesFrom map[string]string `json:"images_from"`
 	ImagesTo   map[string]string `json:"images_to"`
 	Rollback   bool              `json:"rollback"`
-	// Needs are what the step was asked to prepare, by action.
+	// Needs are the preparations that were requested for the step, by action.
 	Needs map[string]struct {
 		Since    time.Time `json:"since"`
 		CalledAt time.Time `json:"called_at"`
 	} `json:"needs"`
 }
 
+// firstStage is the default stage of each type of operation.
 var firstStage = map[string]string{
 	string(decision.ScaleOut): string(decision.StageAdd), string(decision.ScaleIn): string(decision.StageRemove),
 	string(decision.Deployment): string(decision.StageRemove), string(decision.Disruption): string(decision.StageRemove),
 	string(decision.Swap): string(decision.StageAdd),
 }
 
+// readOperation reads and validates the file of --operation.
 func readOperation(file string) (*operationFile, error) {
 	raw, err := os.ReadFile(file)
 	if err != nil {
@@ -106,7 +108,8 @@ func readOperation(file string) (*operationFile, error) {
 	}
 	o := &operationFile{}
 	text := raw
-	if err = yaml.UnmarshalStrict(raw, o); err == nil {
+	err = yaml.UnmarshalStrict(raw, o)
+	if err == nil {
 		text, err = json.Marshal(o) // The decoder takes keys in any case, and the schema does not.
 	}
 	if err := checkFile("operation", file, raw, text, err); err != nil {
@@ -118,30 +121,38 @@ func readOperation(file string) (*operationFile, error) {
 	return o, nil
 }
 
-// state gives the request that an operator would send: with everything that is in flight, then with what waits too.
-func (o *operationFile) state(policy string, seen *facts.Snapshot, now time.Time) *decision.State {
+// toState returns the request that an operator would send. Its instances are the steps in flight, then the operation itself, then the
+// other waiting steps.
+func (o *operationFile) toState(policy string, seen *facts.Snapshot, now time.Time) *decision.State {
 	s := &decision.State{Session: decision.Session{ID: "eval", ExclusiveFor: time.Hour}, MaxUnavailable: ptr.Deref(o.Application.MaxUnavailable, 1)}
 	for _, in := range o.InFlight {
-		o.add(s, in, cmp.Or(in.State, string(decision.Acting)), seen, now)
+		o.addInstance(s, in, cmp.Or(in.State, string(decision.Acting)), seen, now)
 	}
 	for _, w := range append([]step{o.step}, o.Waiting...) {
-		o.add(s, w, string(decision.Waiting), seen, now)
+		o.addInstance(s, w, string(decision.Waiting), seen, now)
 	}
-	asked := s.Instances[len(o.InFlight)]
-	s.Application = decision.ApplicationRef{Namespace: cmp.Or(o.Application.Namespace, "default"), Name: cmp.Or(o.Application.Name, asked.Set), Policy: policy}
+	own := s.Instances[len(o.InFlight)]
+	s.Application = decision.ApplicationRef{Namespace: cmp.Or(o.Application.Namespace, "default"), Name: cmp.Or(o.Application.Name, own.Set), Policy: policy}
 	o.addSets(s, seen)
 	for _, d := range o.Disabled {
-		s.Disabled = append(s.Disabled, decision.DisabledCheck{Set: d.Set, Name: d.Name, Indices: rangesOf(sets.New(d.Indices...)), Until: now.Add(time.Hour), By: cmp.Or(d.By, "eval"), Why: cmp.Or(d.Why, "asked for")})
+		s.Disabled = append(s.Disabled, decision.DisabledCheck{
+			Set: d.Set, Name: d.Name, Indices: rangesOf(sets.New(d.Indices...)),
+			Until: now.Add(time.Hour), By: cmp.Or(d.By, "eval"), Why: cmp.Or(d.Why, "asked for"),
+		})
 	}
 	return s
 }
 
-func (o *operationFile) add(s *decision.State, in step, state string, seen *facts.Snapshot, now time.Time) {
+// addInstance appends the step to the request's instances. Set, index and incarnation default to those in the facts, or else to the
+// pod's name.
+func (o *operationFile) addInstance(s *decision.State, in step, state string, seen *facts.Snapshot, now time.Time) {
 	pod := seen.Pods().Get(in.Pod)
-	set, index := splitName(in.Pod)
+	set, index := splitPodName(in.Pod)
 	incarnation := in.Incarnation
 	if pod != nil {
-		set, index, incarnation = pod.Set, pod.Index, pod.Incarnation
+		set = pod.Set
+		index = pod.Index
+		incarnation = pod.Incarnation
 	}
 	index = ptr.Deref(in.Index, index)
 	since := in.WaitingSince
@@ -156,17 +167,18 @@ func (o *operationFile) add(s *decision.State, in step, state string, seen *fact
 		},
 		State: decision.InstanceState(state), Cause: in.Cause, RevisionFrom: in.RevisionFrom, RevisionTo: in.RevisionTo, Node: in.Node,
 		Canary: in.Canary, DeletesData: in.DeletesData, WaitingSince: since, StateSince: since, Deadline: in.Deadline,
-		OutOfService: in.OutOfService, Counterpart: in.Counterpart, OldClaims: in.oldClaims(),
-		ImagesFrom: in.ImagesFrom, ImagesTo: in.ImagesTo, Rollback: in.Rollback, Needs: in.needs(since),
+		OutOfService: in.OutOfService, Counterpart: in.Counterpart, OldClaims: in.oldPVCs(),
+		ImagesFrom: in.ImagesFrom, ImagesTo: in.ImagesTo, Rollback: in.Rollback, Needs: in.needStatuses(since),
 		KubernetesWouldWait: in.KubernetesWouldWait,
 	})
-	o.count(s, name, in.Type, decision.InstanceState(state).InFlight())
+	o.countProgress(s, name, in.Type, decision.InstanceState(state).InFlight())
 }
 
-// unknownPods lists the request's pods that the facts lack, each with the nearest names. A pod may be absent if a
-// step adds it or deletes its claims.
+// unknownPods describes each pod of the request that the facts lack, with the most similar names. A pod may be absent if a step adds
+// it or deletes its PVCs.
 func unknownPods(s *decision.State, seen *facts.Snapshot) []string {
-	added, told := map[string]bool{}, []string{}
+	added := map[string]bool{}
+	unknown := []string{}
 	for _, i := range s.Instances {
 		added[i.Pod] = added[i.Pod] || i.Joins()
 	}
@@ -175,27 +187,28 @@ func unknownPods(s *decision.State, seen *facts.Snapshot) []string {
 			continue
 		}
 		near := slices.SortedFunc(maps.Keys(maps.Collect(seen.Pods().All())), func(a, b string) int {
-			return cmp.Or(levenshtein.ComputeDistance(a, i.Pod)-levenshtein.ComputeDistance(b, i.Pod), cmp.Compare(a, b))
+			byDistance := levenshtein.ComputeDistance(a, i.Pod) - levenshtein.ComputeDistance(b, i.Pod)
+			return cmp.Or(byDistance, cmp.Compare(a, b))
 		})
 		text := fmt.Sprintf("%q, nor any other", i.Pod)
 		if len(near) > 0 {
 			text = fmt.Sprintf("%q; the nearest names are: %s", i.Pod, strings.Join(near[:min(5, len(near))], ", "))
 		}
-		told = append(told, text)
+		unknown = append(unknown, text)
 	}
-	return told
+	return unknown
 }
 
-func (s *step) oldClaims() []decision.OldClaim {
+func (s *step) oldPVCs() []decision.OldClaim {
 	var old []decision.OldClaim
-	for _, c := range s.OldClaims {
+	for _, c := range s.OldPVCs {
 		old = append(old, decision.OldClaim{Name: c.Name, Created: c.Created})
 	}
 	return old
 }
 
-// needs stand since the step waits, unless the file says otherwise.
-func (s *step) needs(waitingSince time.Time) map[string]decision.NeedStatus {
+// needStatuses returns the step's needs by action. A need without a time has existed since the step began to wait.
+func (s *step) needStatuses(waitingSince time.Time) map[string]decision.NeedStatus {
 	needs := map[string]decision.NeedStatus{}
 	for action, n := range s.Needs {
 		needs[action] = decision.NewNeedStatus(cmp.Or(n.Since, waitingSince), n.CalledAt)
@@ -203,8 +216,8 @@ func (s *step) needs(waitingSince time.Time) map[string]decision.NeedStatus {
 	return needs
 }
 
-// count keeps the operation's progress.
-func (o *operationFile) count(s *decision.State, name, kind string, running bool) {
+// countProgress counts one step in the summary of its operation. It adds the summary if that is missing.
+func (o *operationFile) countProgress(s *decision.State, name, kind string, running bool) {
 	i := slices.IndexFunc(s.Operations, func(op decision.Summary) bool { return op.Name == name })
 	if i < 0 {
 		i = len(s.Operations)
@@ -219,24 +232,24 @@ func (o *operationFile) count(s *decision.State, name, kind string, running bool
 	}
 }
 
-// addSets takes what the file says of the sets, and for the rest what the facts and the steps show.
+// addSets adds the sets to the request. What the file does not state is derived from the facts and the steps.
 func (o *operationFile) addSets(s *decision.State, seen *facts.Snapshot) {
 	indices := map[string]sets.Set[int]{}
-	note := func(set string, index int) {
+	addIndex := func(set string, index int) {
 		if indices[set] == nil {
 			indices[set] = sets.Set[int]{}
 		}
 		indices[set].Insert(index)
 	}
-	known := map[string][]facts.Range{}
+	inFacts := map[string][]facts.Range{}
 	for _, p := range seen.Pods().All() {
-		note(p.Set, p.Index)
+		addIndex(p.Set, p.Index)
 	}
 	for set, all := range indices {
-		known[set] = rangesOf(all)
+		inFacts[set] = rangesOf(all)
 	}
 	for _, i := range s.Instances {
-		note(i.Set, i.Index)
+		addIndex(i.Set, i.Index)
 	}
 	for name, set := range o.Sets {
 		if set.Replicas == nil && indices[name] != nil {
@@ -244,23 +257,25 @@ func (o *operationFile) addSets(s *decision.State, seen *facts.Snapshot) {
 		}
 		indices[name] = sets.Set[int]{}
 		for i := range ptr.Deref(set.Replicas, 0) {
-			note(name, i)
+			addIndex(name, i)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(indices)) {
 		given := o.Sets[name]
 		set := decision.Set{Name: name, Wanted: rangesOf(indices[name]), MaxUnavailable: ptr.Deref(given.MaxUnavailable, 1), Revision: given.Revision}
 		if !o.Application.Bootstrapping {
-			set.EverAvailable = known[name]
+			set.EverAvailable = inFacts[name]
 		}
 		s.Sets = append(s.Sets, set)
 	}
 }
 
+// rangesOf joins consecutive indices into sorted ranges.
 func rangesOf(indices sets.Set[int]) []facts.Range {
 	var ranges []facts.Range
 	for _, i := range sets.List(indices) {
-		if n := len(ranges); n > 0 && ranges[n-1].Last == i-1 {
+		n := len(ranges)
+		if n > 0 && ranges[n-1].Last == i-1 {
 			ranges[n-1].Last = i
 			continue
 		}
@@ -269,8 +284,8 @@ func rangesOf(indices sets.Set[int]) []facts.Range {
 	return ranges
 }
 
-// splitName takes "<set>-<index>" apart; an index that is none is 0.
-func splitName(pod string) (set string, index int) {
+// splitPodName splits "<set>-<index>". For a name without an index, it returns the whole name and 0.
+func splitPodName(pod string) (set string, index int) {
 	for i := len(pod) - 1; i > 0; i-- {
 		if pod[i] == '-' {
 			if _, err := fmt.Sscanf(pod[i+1:], "%d", &index); err == nil {

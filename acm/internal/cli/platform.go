@@ -6,9 +6,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// forPods marks a command that is meant to run in a pod, and the commands below it. On Windows they refuse to start:
-// it has no SIGTERM, no exec and no file owners. On macOS they run, for developers, without the sandboxes' memory limit.
-func forPods(system string, top *cobra.Command) *cobra.Command {
+// restrictToLinux wraps a command that normally runs in a pod, and its subcommands. On Windows they refuse to start, because it has no
+// SIGTERM, no exec and no file owners. On macOS they warn and run, for developers, without the sandboxes' memory limit.
+func restrictToLinux(system string, top *cobra.Command) *cobra.Command {
 	if system == "linux" {
 		return top
 	}

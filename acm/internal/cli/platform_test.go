@@ -28,7 +28,7 @@ func TestForPods(t *testing.T) {
 			top.SetOut(&out)
 			top.SetErr(&out)
 			top.SetArgs([]string{"etcd"})
-			err := forPods(system, top).Execute()
+			err := restrictToLinux(system, top).Execute()
 			require.Equal(t, want.runs, err == nil)
 			require.Equal(t, want.runs, ran)
 			require.Regexp(t, want.output, out.String())
@@ -70,7 +70,7 @@ func TestWindowsLineEnds(t *testing.T) {
 	})
 	t.Run("output shows no line end as an escape, but a lone carriage return", func(t *testing.T) {
 		var out strings.Builder
-		_, err := asText{&out}.Write([]byte("a\r\nb\rc"))
+		_, err := terminalWriter{&out}.Write([]byte("a\r\nb\rc"))
 		require.NoError(t, err)
 		require.Equal(t, "a\nb\\u000dc", out.String())
 	})

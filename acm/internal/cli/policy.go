@@ -30,21 +30,26 @@ With --into, the rest of the Policy comes from that file, such as its name, conn
 For a folder that acm export wrote, print the Policy that it came from, with the folder's edits.`,
 		Example: "  acm policy ledger | kubectl apply -f -\n  acm policy ledger --into connection.yaml > policy.yaml",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if from, base, err := imported(cmd.Context(), args[0]); err != nil {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			imported, base, err := importPolicy(cmd.Context(), args[0])
+			if err != nil {
 				return err
-			} else if from.Policy != nil && (into != "" || withoutTests) {
-				return fmt.Errorf("%s is an exported Policy, which has all its fields; leave out --into and --without-tests", args[0])
-			} else if from.Policy != nil {
-				return printImported(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), from, base, meta)
+			}
+			if imported.Policy != nil {
+				if into != "" || withoutTests {
+					return fmt.Errorf("%s is an exported Policy, which has all its fields; leave out --into and --without-tests", args[0])
+				}
+				return printImported(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), imported, base, meta)
 			}
 			p := &v1alpha1.Policy{TypeMeta: metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Policy"}}
 			if into != "" {
-				if p, err = onlyPolicy(into); err != nil {
+				p, err = onlyPolicy(into)
+				if err != nil {
 					return err
 				}
 			}
-			p.Name, p.Namespace = cmp.Or(meta.Name, p.Name), cmp.Or(meta.Namespace, p.Namespace)
+			p.Name = cmp.Or(meta.Name, p.Name)
+			p.Namespace = cmp.Or(meta.Namespace, p.Namespace)
 			return printPolicy(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), args[0], p, withoutTests)
 		},
 	}
@@ -56,36 +61,41 @@ For a folder that acm export wrote, print the Policy that it came from, with the
 	return cmd
 }
 
-func printImported(ctx context.Context, out, notes io.Writer, p policyDocument, base *bundle.Content, meta metav1.ObjectMeta) error {
+// printImported tests the Policy of an exported folder, and prints it. meta may override its name and namespace.
+func printImported(ctx context.Context, out, warnings io.Writer, p policyDocument, base *bundle.Content, meta metav1.ObjectMeta) error {
 	gate, err := newGate(0)
 	if err != nil {
 		return err
 	}
-	loaded, _, err := loadOver(ctx, gate, base, p.Policy)
+	loaded, _, err := loadPolicyOnBundle(ctx, gate, base, p.Policy)
 	if err != nil {
-		return invalid(err)
+		return asBundleInvalid(err)
 	}
-	warnOfSilence(notes, loaded)
-	if meta.Name+meta.Namespace != "" {
-		p.Name, p.Namespace, p.text = cmp.Or(meta.Name, p.Name), cmp.Or(meta.Namespace, p.Namespace), ""
+	printCheckFailures(warnings, loaded)
+	if meta.Name != "" || meta.Namespace != "" {
+		p.Name = cmp.Or(meta.Name, p.Name)
+		p.Namespace = cmp.Or(meta.Namespace, p.Namespace)
+		p.text = "" // the original text has the old name
 	}
-	text, err := p.yaml()
-	if err == nil {
-		_, err = out.Write(text)
+	text, err := p.toYAML()
+	if err != nil {
+		return err
 	}
+	_, err = out.Write(text)
 	return err
 }
 
-// warnOfSilence tells what would fail acm test. A cluster takes such a Policy, so it is printed.
-func warnOfSilence(notes io.Writer, loaded *bundle.Loaded) {
+// printCheckFailures prints the warnings that would fail acm test. They are no errors here, because a cluster accepts such a Policy.
+func printCheckFailures(warnings io.Writer, loaded *bundle.Loaded) {
 	for _, w := range loaded.Bundle.Warnings {
 		if w.FailsCheck {
-			fmt.Fprintf(notes, "warning: %s\n", w)
+			fmt.Fprintf(warnings, "warning: %s\n", w)
 		}
 	}
 }
 
-func printPolicy(ctx context.Context, out, notes io.Writer, dir string, p *v1alpha1.Policy, withoutTests bool) error {
+// printPolicy tests the bundle in dir, and prints p with the bundle's files in spec.bundle.
+func printPolicy(ctx context.Context, out, warnings io.Writer, dir string, p *v1alpha1.Policy, withoutTests bool) error {
 	gate, err := newGate(0)
 	if err != nil {
 		return err
@@ -94,13 +104,18 @@ func printPolicy(ctx context.Context, out, notes io.Writer, dir string, p *v1alp
 	if err != nil {
 		return err
 	}
-	warnOfSilence(notes, loaded)
+	printCheckFailures(warnings, loaded)
 	p.Name = cmp.Or(p.Name, strings.ReplaceAll(loaded.Bundle.Manifest.Policy, "_", "-"))
 	if len(validation.IsDNS1035Label(p.Name)) > 0 {
 		return fmt.Errorf("%q is no name of a Policy; give --name at most 63 lower-case letters, digits and '-', a letter first", p.Name)
 	}
-	p.Spec.Extends, p.Status = "", v1alpha1.PolicyStatus{}
-	p.Spec.Bundle = &v1alpha1.BundleSource{Files: map[string]string{}, Verify: cmp.Or(p.Spec.Bundle, &v1alpha1.BundleSource{}).Verify}
+	p.Spec.Extends = ""
+	p.Status = v1alpha1.PolicyStatus{}
+	source := &v1alpha1.BundleSource{Files: map[string]string{}}
+	if p.Spec.Bundle != nil {
+		source.Verify = p.Spec.Bundle.Verify
+	}
+	p.Spec.Bundle = source
 	for rel, raw := range loaded.Content.All() {
 		if !utf8.Valid(raw) {
 			return fmt.Errorf("%s: save it as UTF-8", rel)

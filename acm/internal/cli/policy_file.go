@@ -28,10 +28,12 @@ import (
 // validCap is the CRD's rule for maxUnavailable.
 var validCap = regexp.MustCompile(`^([1-9][0-9]*|([1-9][0-9]?|100)%)$`)
 
-// isPolicyFile says whether a path names manifests, and no bundle.
-func isPolicyFile(at string) bool {
-	info, err := os.Stat(at)
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(at))) && (err != nil || !info.IsDir())
+// isPolicyFile reports whether the path names a file of manifests, as opposed to a bundle. The file need not exist.
+func isPolicyFile(path string) bool {
+	info, err := os.Stat(path)
+	isDir := err == nil && info.IsDir()
+	extension := strings.ToLower(filepath.Ext(path))
+	return !isDir && slices.Contains([]string{".yaml", ".yml", ".json"}, extension)
 }
 
 // policyDocument is a Policy with its text.
@@ -40,8 +42,8 @@ type policyDocument struct {
 	text string
 }
 
-// readPolicies takes a file as kubectl does: several documents, lists, other kinds among them, perhaps in UTF-16. The file - is stdin,
-// unless that is nil.
+// readPolicies returns the Policies in a file. Like kubectl, it accepts several documents, lists, other kinds and UTF-16. The file "-"
+// is stdin, unless stdin is nil.
 func readPolicies(file string, stdin io.Reader) (all []policyDocument, err error) {
 	if file != "-" || stdin == nil {
 		f, err := os.Open(file)
@@ -70,23 +72,32 @@ func readPolicies(file string, stdin io.Reader) (all []policyDocument, err error
 	return all, nil
 }
 
-func appendPolicies(all []policyDocument, raw []byte) (_ []policyDocument, err error) {
+// appendPolicies appends the document if it is a Policy, or the Policies among its items if it is a list.
+func appendPolicies(all []policyDocument, raw []byte) ([]policyDocument, error) {
 	var head struct {
 		metav1.TypeMeta
 		Items []json.RawMessage `json:"items"`
 	}
-	if err = yaml.Unmarshal(raw, &head); err == nil && head.GroupVersionKind() == v1alpha1.GroupVersion.WithKind("Policy") {
+	err := yaml.Unmarshal(raw, &head)
+	if err != nil {
+		return all, err
+	}
+	if head.GroupVersionKind() == v1alpha1.GroupVersion.WithKind("Policy") {
 		p := &v1alpha1.Policy{}
-		return append(all, policyDocument{p, string(raw)}), inPlainWords(yaml.UnmarshalStrict(raw, p))
+		err = yaml.UnmarshalStrict(raw, p)
+		return append(all, policyDocument{p, string(raw)}), simplifyDecodeError(err)
 	}
-	for i := 0; i < len(head.Items) && err == nil; i++ {
-		all, err = appendPolicies(all, head.Items[i])
+	for _, item := range head.Items {
+		all, err = appendPolicies(all, item)
+		if err != nil {
+			return all, err
+		}
 	}
-	return all, err
+	return all, nil
 }
 
-// inPlainWords drops the decoder's account of its own steps.
-func inPlainWords(err error) error {
+// simplifyDecodeError removes the decoder's prefixes from an error, and adds a hint for an unknown field. It returns nil for nil.
+func simplifyDecodeError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -97,52 +108,62 @@ func inPlainWords(err error) error {
 	return errors.New(text)
 }
 
+// onlyPolicy returns the Policy in a file. It returns an error if the file has several.
 func onlyPolicy(file string) (*v1alpha1.Policy, error) {
 	p, err := choosePolicy(file, nil, "")
 	return p.Policy, err
 }
 
-// choosePolicy gives the one of that name, or without a name the only one.
+// choosePolicy returns the file's Policy that has the name. If name is empty, it returns the only Policy.
 func choosePolicy(file string, stdin io.Reader, name string) (policyDocument, error) {
 	all, err := readPolicies(file, stdin)
 	if err != nil {
 		return policyDocument{}, err
 	}
+	if name == "" && len(all) == 1 {
+		return all[0], nil
+	}
 	var names []string
 	for _, p := range all {
-		if names = append(names, p.Name); p.Name == name || name == "" && len(all) == 1 {
+		if p.Name == name {
 			return p, nil
 		}
+		names = append(names, p.Name)
 	}
-	return policyDocument{}, fmt.Errorf("%s: found %d Policies, want one%s: %s", file, len(all), strings.TrimSuffix(" called "+name, " called "), strings.Join(names, ", "))
+	called := ""
+	if name != "" {
+		called = " called " + name
+	}
+	return policyDocument{}, fmt.Errorf("%s: found %d Policies, want one%s: %s", file, len(all), called, strings.Join(names, ", "))
 }
 
-// loadObject takes a Policy of a file through the gate. The report counts the tests of its bundle and its own.
-func loadObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.Policy) (*bundle.Loaded, bundle.Report, error) {
+// loadPolicyObject loads a Policy of a file through the load gate. The report counts the tests of its bundle and its own.
+func loadPolicyObject(ctx context.Context, gate bundle.Gate, file string, p *v1alpha1.Policy) (*bundle.Loaded, bundle.Report, error) {
 	if problems := teampolicy.CheckFields(&p.Spec); problems != nil {
 		return nil, bundle.Report{}, problems
 	}
-	content, err := baseOf(p, filepath.Dir(file), "")
+	content, err := baseBundleOf(p, filepath.Dir(file), "")
 	if err != nil {
 		return nil, bundle.Report{}, err
 	}
-	loaded, report, err := loadOver(ctx, gate, content, p)
+	loaded, report, err := loadPolicyOnBundle(ctx, gate, content, p)
 	if err == nil {
 		loaded.Bundle.Warnings = append(loaded.Bundle.Warnings, teampolicy.ActionDoubts(p.Spec.Actions, loaded)...)
 	}
 	return loaded, report, err
 }
 
-// loadOver is loadObject with the bundle that the Policy extends or has.
-func loadOver(ctx context.Context, gate bundle.Gate, content *bundle.Content, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
+// loadPolicyOnBundle loads the bundle that the Policy extends or contains, and then that bundle with the Policy's own rules.
+func loadPolicyOnBundle(ctx context.Context, gate bundle.Gate, content *bundle.Content, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
 	base := gate
-	base.Untested = base.Untested || p.Spec.Extends != "" // its tests are not the team's
+	base.Untested = base.Untested || p.Spec.Extends != "" // the tests of an extended bundle are not the team's
 	extension, size, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if !slices.Contains([]v1alpha1.PolicyMode{"", v1alpha1.PolicyEnforce, v1alpha1.PolicyObserve}, p.Spec.Mode) {
 		err = fmt.Errorf("spec.mode: %q, want Enforce or Observe", p.Spec.Mode)
 	}
-	if most := p.Spec.MaxUnavailable; most != nil && !validCap.MatchString(most.String()) {
-		err = fmt.Errorf("spec.maxUnavailable: %.40q, want a number of at least 1, or 1%% to 100%%", most)
+	maxUnavailable := p.Spec.MaxUnavailable
+	if maxUnavailable != nil && !validCap.MatchString(maxUnavailable.String()) {
+		err = fmt.Errorf("spec.maxUnavailable: %.40q, want a number of at least 1, or 1%% to 100%%", maxUnavailable)
 	}
 	if err == nil {
 		loaded, report, err = base.Load(ctx, content)
@@ -150,11 +171,12 @@ func loadOver(ctx context.Context, gate bundle.Gate, content *bundle.Content, p 
 	if err != nil || size == 0 {
 		return loaded, report, err
 	}
-	if content, err = loaded.Extended(extension); err != nil {
+	content, err = loaded.Extended(extension)
+	if err != nil {
 		return nil, report, err
 	}
-	loaded, more, err := gate.Load(ctx, content)
-	report.Passed += more.Passed
+	loaded, ownReport, err := gate.Load(ctx, content)
+	report.Passed += ownReport.Passed
 	if err != nil {
 		return nil, report, bundle.InSpec(bundle.ProblemsOf(err))
 	}
@@ -162,12 +184,13 @@ func loadOver(ctx context.Context, gate bundle.Gate, content *bundle.Content, p 
 	return loaded, report, nil
 }
 
-// extendedBundle stands in for the cluster's: the folder of that name beside the file, else the shipped bundle.
-func extendedBundle(beside, name string) (*bundle.Content, error) {
+// extendedBundle returns the bundle that spec.extends names, without a cluster: the folder of that name in policyDir, or else the
+// shipped bundle.
+func extendedBundle(policyDir, name string) (*bundle.Content, error) {
 	folder := strings.ReplaceAll(name, "_", "-")
 	for _, at := range []string{name, folder} {
-		if _, err := os.Stat(filepath.Join(beside, at, ".manifest")); err == nil {
-			return bundle.Read(bundle.Folder{Name: at, Path: filepath.Join(beside, at)})
+		if _, err := os.Stat(filepath.Join(policyDir, at, ".manifest")); err == nil {
+			return bundle.Read(bundle.Folder{Name: at, Path: filepath.Join(policyDir, at)})
 		}
 	}
 	content, err := bundle.Shipped(builtin.Files(), name)
@@ -177,20 +200,25 @@ func extendedBundle(beside, name string) (*bundle.Content, error) {
 	return content, nil
 }
 
-// testPolicies prints the failing tests and one line for each Policy of a file, and gives whether all would be put in force.
+// testPolicies prints the failing tests and one line for each Policy of a file. It reports whether an ACM would load all of them.
+// visit may be nil.
 func testPolicies(ctx context.Context, out io.Writer, gate bundle.Gate, file string, visit policyVisit) (bool, error) {
 	all, err := readPolicies(file, nil)
 	good := true
 	for _, p := range all {
-		loaded, report, err := loadObject(ctx, gate, file, p.Policy)
+		loaded, report, err := loadPolicyObject(ctx, gate, file, p.Policy)
 		if err != nil {
-			good = refused(out, "Policy "+p.Name, err)
+			good = printRefusal(out, "Policy "+p.Name, err)
 			continue
 		}
 		for _, w := range loaded.Bundle.Warnings {
-			fmt.Fprintf(out, "%s%s\n", severity(w), w)
+			fmt.Fprintf(out, "%s%s\n", warningPrefix(w), w)
 		}
-		if failsCheck(out, "Policy "+p.Name, loaded) || (visit != nil && !visit(ctx, out, "Policy "+p.Name, loaded)) {
+		if reportCheckFailure(out, "Policy "+p.Name, loaded) {
+			good = false
+			continue
+		}
+		if visit != nil && !visit(ctx, out, "Policy "+p.Name, loaded) {
 			good = false
 			continue
 		}

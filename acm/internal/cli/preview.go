@@ -46,7 +46,7 @@ the Secret assent-ask.`,
 			return runPreview(cmd.Context(), cmd.OutOrStdout(), o)
 		},
 	}
-	o.flags(cmd)
+	o.addFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.policy, "policy", "", "bundle to ask, for example ledger (default: the one that the operator last named)")
 	f.StringVar(&o.kind, "type", "", "type of the operation, for example disruption: "+strings.Join(knownTypes(), ", "))
@@ -54,7 +54,7 @@ the Secret assent-ask.`,
 	f.StringVar(&o.node, "node", "", "node whose pods it is about, for example worker-7")
 	f.StringVar(&o.zone, "zone", "", "zone whose pods it is about, for example eu-central-1a")
 	f.StringVarP(&o.output, "output", "o", "table", "table or json (decision-log records), for example -o json")
-	needFlags(cmd, "namespace", "application", "type")
+	requireFlags(cmd, "namespace", "application", "type")
 	cmd.MarkFlagsOneRequired("pod", "node", "zone")
 	return cmd
 }
@@ -68,7 +68,7 @@ func runPreview(ctx context.Context, out io.Writer, o previewOptions) error {
 	if firstStage[o.kind] == "" {
 		return fmt.Errorf("--type is %q, want one of: %s", o.kind, strings.Join(knownTypes(), ", "))
 	}
-	conn, err := o.open()
+	conn, err := o.newClient()
 	if err != nil {
 		return err
 	}
@@ -76,34 +76,34 @@ func runPreview(ctx context.Context, out io.Writer, o previewOptions) error {
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	response, err := acmv1.NewClusterManagerServiceClient(conn).Preview(ctx, &acmv1.PreviewRequest{
-		Application: o.of(o.policy), Type: acmv1.OperationTypeOf(o.kind), Pods: o.pods, Node: o.node, Zone: o.zone,
+		Application: o.applicationWithPolicy(o.policy), Type: acmv1.OperationTypeOf(o.kind), Pods: o.pods, Node: o.node, Zone: o.zone,
 	})
 	if err != nil {
-		return o.failed(err)
+		return o.callError(err)
 	}
 	if len(response.GetDecisions()) == 0 {
 		return fmt.Errorf("the ACM knows no such pod of %s/%s; check --namespace, --application, --pod, --node and --zone", o.namespace, o.application)
 	}
-	if err := o.print(out, response); err != nil {
+	if err := o.printDecisions(out, response); err != nil {
 		return err
 	}
-	if unknown := o.unanswered(response); len(unknown) > 0 {
+	if unknown := o.podsWithoutDecision(response); len(unknown) > 0 {
 		return fmt.Errorf("the ACM knows no pod %s of %s/%s, and says nothing of it; check --pod", strings.Join(unknown, ", "), o.namespace, o.application)
 	}
 	return nil
 }
 
-// unanswered are the named pods without a decision.
-func (o *previewOptions) unanswered(response *acmv1.PreviewResponse) []string {
+// podsWithoutDecision returns the pods of --pod for which the response has no decision.
+func (o *previewOptions) podsWithoutDecision(response *acmv1.PreviewResponse) []string {
 	return slices.DeleteFunc(slices.Clone(o.pods), func(pod string) bool {
 		return slices.ContainsFunc(response.GetDecisions(), func(d *acmv1.Decision) bool { return d.GetPod() == pod })
 	})
 }
 
-func (o *previewOptions) print(out io.Writer, response *acmv1.PreviewResponse) error {
+func (o *previewOptions) printDecisions(out io.Writer, response *acmv1.PreviewResponse) error {
 	var decisions []decisionlog.Decision
 	for _, d := range response.GetDecisions() {
-		decisions = append(decisions, received(d, o.kind))
+		decisions = append(decisions, decisionFromProto(d, o.kind))
 	}
 	if o.output == "table" {
 		return printTable(out, decisions)
@@ -121,13 +121,13 @@ func (o *previewOptions) print(out io.Writer, response *acmv1.PreviewResponse) e
 	return printJSON(out, records)
 }
 
-// received gives the written form of a decision that came over the wire.
-func received(d *acmv1.Decision, kind string) decisionlog.Decision {
-	set, _ := splitName(d.GetPod())
+// decisionFromProto converts a decision of the protocol to the form of the decision log.
+func decisionFromProto(d *acmv1.Decision, kind string) decisionlog.Decision {
+	set, _ := splitPodName(d.GetPod())
 	r := decisionlog.Decision{
 		Operation: d.GetOperation(), Type: decision.Type(kind), Stage: decision.Stage(d.GetStage().Code()),
 		Set: set, Pod: d.GetPod(), Verdict: decision.Verdict(d.GetVerdict().Code()),
-		Reasons: receivedReasons(d.GetReasons()), Warnings: receivedReasons(d.GetWarnings()), Parameters: d.GetParameters(),
+		Reasons: reasonsFromProto(d.GetReasons()), Warnings: reasonsFromProto(d.GetWarnings()), Parameters: d.GetParameters(),
 		FactsVersion: d.GetFactsVersion(), FactsAgeSeconds: d.GetFactsAge().AsDuration().Seconds(),
 		ExpiresAfterSeconds: d.GetExpiresAfter().AsDuration().Seconds(), RetryAfterSeconds: d.GetRetryAfter().AsDuration().Seconds(),
 	}
@@ -137,7 +137,7 @@ func received(d *acmv1.Decision, kind string) decisionlog.Decision {
 	return r
 }
 
-func receivedReasons(reasons []*acmv1.Reason) []decisionlog.Reason {
+func reasonsFromProto(reasons []*acmv1.Reason) []decisionlog.Reason {
 	var out []decisionlog.Reason
 	for _, r := range reasons {
 		out = append(out, decisionlog.Reason{

@@ -29,7 +29,7 @@ func running(t *testing.T, options ...grpc.ServerOption) string {
 	require.NoError(t, err)
 	var ids atomic.Int32
 	s := server.New(server.Options{
-		Policies: onePolicy{policy}, Clock: clock.RealClock{}, Log: logr.Discard(), Decisions: unlogged{},
+		Policies: singlePolicy{policy}, Clock: clock.RealClock{}, Log: logr.Discard(), Decisions: unlogged{},
 		BundleStatus: func(string) (string, string) { return "", "" },
 		Facts: func(a decision.ApplicationRef, published func(*facts.Snapshot)) (contract.Facts, func()) {
 			store := facts.NewStore(published)
@@ -41,7 +41,7 @@ func running(t *testing.T, options ...grpc.ServerOption) string {
 				}
 				store.Apply(facts.Changes{At: now, Pods: pods, Reports: []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: now}}})
 			}
-			return &recorded{Store: store}, func() {}
+			return &staticFacts{Store: store}, func() {}
 		},
 		NewID: func() string { return "d" + strconv.Itoa(int(ids.Add(1))) }, Ready: func() bool { return true },
 	})

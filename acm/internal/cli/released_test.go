@@ -26,7 +26,7 @@ func TestBundlesWrittenForTheReleasedACMGetTheSameVerdicts(t *testing.T) {
 }
 
 func TestEveryReleasedCommandAndFlagIsStillTaken(t *testing.T) {
-	root := command(Env{})
+	root := rootCommand(Env{})
 	eachCommand(root, func(cmd *cobra.Command) { // the help leaves out a flag that is only kept for old manifests
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = false })
 	})

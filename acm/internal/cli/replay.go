@@ -21,9 +21,9 @@ import (
 )
 
 type replayOptions struct {
-	bundle           string
-	failOnDifference bool
-	budget           time.Duration
+	bundle            string
+	failOnDifference  bool
+	evaluationTimeout time.Duration
 }
 
 func replayCommand() *cobra.Command {
@@ -51,39 +51,39 @@ was cut, and when one was recorded under another policy contract; all others are
 	f := cmd.Flags()
 	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle that is asked, for example bundles/etcd")
 	f.BoolVar(&o.failOnDifference, "fail-on-difference", false, "exit with code 1 when a decision differs, for example in CI")
-	f.DurationVar(&o.budget, "evaluation-budget", time.Second, "time that one evaluation may take, for example 100ms")
-	needFlags(cmd, "bundle")
+	f.DurationVar(&o.evaluationTimeout, "evaluation-budget", time.Second, "time that one evaluation may take, for example 100ms")
+	requireFlags(cmd, "bundle")
 	return cmd
 }
 
 func runReplay(ctx context.Context, in io.Reader, out io.Writer, o replayOptions, logs []string) error {
-	policy, name, err := loadPolicy(ctx, o.bundle, o.budget)
+	policy, name, err := loadPolicy(ctx, o.bundle, o.evaluationTimeout)
 	if err != nil {
 		return err
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	t := tally{schemas: newSchemas(), policy: name, unknown: map[string]int{}, others: map[string]int{}, foreign: map[string]int{}}
+	t := replayTally{schemas: newSchemas(), policy: name, unknown: map[string]int{}, otherPolicies: map[string]int{}, otherContracts: map[string]int{}}
 	for _, log := range logs {
-		broken, err := readLog(in, log, func(r *decisionlog.Record) error { return t.replay(ctx, table, policy, r) })
+		broken, err := readLog(in, log, func(r *decisionlog.Record) error { return t.replayRecord(ctx, table, policy, r) })
 		if err != nil {
 			return err
 		}
 		if broken != nil {
-			t.refused = append(t.refused, broken)
+			t.failures = append(t.failures, broken)
 		}
 	}
-	for _, contract := range slices.Sorted(maps.Keys(t.foreign)) {
-		t.refused = append(t.refused, fmt.Errorf("%d decisions are not replayed: %w", t.foreign[contract], otherContract(contract)))
+	for _, contract := range slices.Sorted(maps.Keys(t.otherContracts)) {
+		t.failures = append(t.failures, fmt.Errorf("%d decisions are not replayed: %w", t.otherContracts[contract], otherContractError(contract)))
 	}
-	if t.asked+t.unasked+len(t.refused) == 0 {
-		return fmt.Errorf("no decision is of policy %s, only of: %s", name, strings.Join(slices.Sorted(maps.Keys(t.others)), ", "))
+	if t.evaluated == 0 && t.withoutPolicy == 0 && len(t.failures) == 0 {
+		return fmt.Errorf("no decision is of policy %s, only of: %s", name, strings.Join(slices.Sorted(maps.Keys(t.otherPolicies)), ", "))
 	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	t.print(out)
-	if len(t.refused) > 0 {
-		return errors.Join(t.refused...)
+	t.printSummary(out)
+	if len(t.failures) > 0 {
+		return errors.Join(t.failures...)
 	}
 	if o.failOnDifference && t.different > 0 {
 		return errFailed
@@ -91,8 +91,8 @@ func runReplay(ctx context.Context, in io.Reader, out io.Writer, o replayOptions
 	return nil
 }
 
-// readLog visits the decisions of a file, or of in for "-". A log without decisions is an error. broken reports lines
-// that could not be read.
+// readLog calls each for every decision in the file, or in in if the file is "-". A log without decisions is an error. broken
+// describes the lines that could not be read.
 func readLog(in io.Reader, file string, each func(*decisionlog.Record) error) (broken, err error) {
 	if file != "-" {
 		f, err := os.Open(file)
@@ -103,44 +103,45 @@ func readLog(in io.Reader, file string, each func(*decisionlog.Record) error) (b
 		in = f
 	}
 	found := false
-	passed, err := decisionlog.Read(in, func(r *decisionlog.Record) error {
+	skipped, err := decisionlog.Read(in, func(r *decisionlog.Record) error {
 		found = true
 		return each(r)
 	})
-	if passed.Broken > 0 {
-		broken = fmt.Errorf("%s:%d: this and %d other lines are not whole, so their decisions are not known: %w; copy the log again", file, passed.First, passed.Broken-1, passed.Why)
+	if skipped.Broken > 0 {
+		broken = fmt.Errorf("%s:%d: this and %d other lines are not whole, so their decisions are not known: %w; copy the log again", file, skipped.First, skipped.Broken-1, skipped.Why)
 	}
 	if err == nil && !found && broken == nil {
-		return nil, fmt.Errorf("%s: none of its %d lines is a decision; want what acm serve --decision-log writes", file, passed.Others)
+		return nil, fmt.Errorf("%s: none of its %d lines is a decision; want what acm serve --decision-log writes", file, skipped.Others)
 	}
 	return broken, err
 }
 
-// tally counts what became of the decisions of a log.
-type tally struct {
-	schemas                         schemas
-	policy                          string
-	asked, same, different, unasked int
-	// unknown counts by cause, others by policy, and foreign by another contract under which they were recorded.
-	unknown, others, foreign map[string]int
-	// refused are the errors for decisions that could not be replayed.
-	refused []error
+// replayTally counts the results of replaying a log.
+type replayTally struct {
+	schemas                                   schemas
+	policy                                    string
+	evaluated, same, different, withoutPolicy int
+	// unknown counts by cause. otherPolicies and otherContracts count the records that are skipped, by policy and by contract.
+	unknown, otherPolicies, otherContracts map[string]int
+	// failures are the errors for decisions that could not be replayed.
+	failures []error
 }
 
-func (t *tally) replay(ctx context.Context, table io.Writer, p *engine.Policy, r *decisionlog.Record) error {
+// replayRecord evaluates one record again and counts the result. If the decision differs, it prints a row of the table.
+func (t *replayTally) replayRecord(ctx context.Context, table io.Writer, p *engine.Policy, r *decisionlog.Record) error {
 	switch {
 	case r.Application.Policy != t.policy:
-		t.others[r.Application.Policy]++
+		t.otherPolicies[r.Application.Policy]++
 		return nil
 	case r.Question == nil:
-		t.unasked++
+		t.withoutPolicy++
 		return nil
-	case foreign(r):
-		t.foreign[r.Contract]++
+	case hasOtherContract(r):
+		t.otherContracts[r.Contract]++
 		return nil
 	}
-	t.asked++
-	now, err := t.again(ctx, p, r)
+	t.evaluated++
+	now, err := t.evaluateAgain(ctx, p, r)
 	var unknown explain.NotKnown
 	switch {
 	case errors.As(err, &unknown):
@@ -150,7 +151,8 @@ func (t *tally) replay(ctx context.Context, table io.Writer, p *engine.Policy, r
 	case r.Decision.Summary() == now.Summary():
 		t.same++
 	default:
-		if t.different++; t.different == 1 {
+		t.different++
+		if t.different == 1 {
 			fmt.Fprintln(table, "TIME\tOPERATION\tTYPE/STAGE\tPOD\tTHEN\t\tNOW")
 		}
 		d := &r.Decision
@@ -159,35 +161,35 @@ func (t *tally) replay(ctx context.Context, table io.Writer, p *engine.Policy, r
 	return nil
 }
 
-func (t *tally) print(out io.Writer) {
+func (t *replayTally) printSummary(out io.Writer) {
 	unknown := 0
 	for _, n := range t.unknown {
 		unknown += n
 	}
-	fmt.Fprintf(out, "%d decisions: %d the same, %d different, %d not known\n", t.asked, t.same, t.different, unknown)
+	fmt.Fprintf(out, "%d decisions: %d the same, %d different, %d not known\n", t.evaluated, t.same, t.different, unknown)
 	for _, why := range slices.Sorted(maps.Keys(t.unknown)) {
 		fmt.Fprintf(out, "not known (%d): %s\n", t.unknown[why], why)
 	}
-	if t.unasked > 0 {
-		fmt.Fprintf(out, "%d more were decided without asking the policy\n", t.unasked)
+	if t.withoutPolicy > 0 {
+		fmt.Fprintf(out, "%d more were decided without asking the policy\n", t.withoutPolicy)
 	}
-	for _, other := range slices.Sorted(maps.Keys(t.others)) {
-		fmt.Fprintf(out, "%d more are of policy %s\n", t.others[other], other)
+	for _, other := range slices.Sorted(maps.Keys(t.otherPolicies)) {
+		fmt.Fprintf(out, "%d more are of policy %s\n", t.otherPolicies[other], other)
 	}
 }
 
-// again gives what the policy says to a recorded question; the error is explain.NotKnown when the record does not tell enough.
-func (t *tally) again(ctx context.Context, p *engine.Policy, r *decisionlog.Record) (decisionlog.Decision, error) {
+// evaluateAgain returns the policy's decision for a recorded input. The error is an explain.NotKnown if the result cannot be known.
+func (t *replayTally) evaluateAgain(ctx context.Context, p *engine.Policy, r *decisionlog.Record) (decisionlog.Decision, error) {
 	if err := t.schemas.checkComplete(r); err != nil {
 		return decisionlog.Decision{}, err
 	}
-	same := p.Revision() == r.Revision()
-	if !same {
-		if err := sameManifest(p, r); err != nil {
+	sameRevision := p.Revision() == r.Revision()
+	if !sameRevision {
+		if err := checkSameManifest(p, r); err != nil {
 			return decisionlog.Decision{}, err
 		}
 	}
-	if same && hasCode(r.Decision.Reasons, decision.CodePolicyTimeout) {
+	if sameRevision && hasCode(r.Decision.Reasons, decision.CodePolicyTimeout) {
 		return decisionlog.Decision{}, explain.NotKnown("the same revision ran out of time then")
 	}
 	replay, err := explain.Again(ctx, p, r)

@@ -32,7 +32,7 @@ func decided(t *testing.T, dir string, mask decisionlog.Mask, questions ...asked
 		require.NoError(t, err)
 		file, err := readOperation(write(t, "operation.yaml", q.operation))
 		require.NoError(t, err)
-		state := file.state(name, seen, now)
+		state := file.toState(name, seen, now)
 		for _, e := range evaluateOnce(t.Context(), policy, seen, state, now) {
 			log.Decided(e)
 		}

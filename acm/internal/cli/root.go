@@ -18,7 +18,7 @@ import (
 	"assent.dev/assent/proto/telemetry/buildinfo"
 )
 
-// errFailed ends the command with exit code 1 after everything worth saying was printed.
+// errFailed ends the command with exit code 1, without a further message. The command has already printed what failed.
 var errFailed = errors.New("failed")
 
 // Env is what the process gives the command.
@@ -26,32 +26,35 @@ type Env struct {
 	Stdout, Stderr io.Writer
 	// Stdin may be nil: then it is the process's own.
 	Stdin io.Reader
-	// NewID gives a name that is unique for ever, for a decision.
+	// NewID returns a new id for a decision, which is never repeated.
 	NewID func() string
 	// SetClientLog may be nil. client-go's logger belongs to the whole process, and may be set only while nothing runs.
 	SetClientLog func(logr.Logger)
 }
 
-// Main runs the command with its arguments and gives the exit code: 0, or 1 after an error, which it prints.
+// Main runs the command with its arguments, and returns the exit code: 0, or 1 after an error, which it prints.
 func Main(args []string, env Env) int {
 	out := &checkedWriter{Writer: env.Stdout}
 	env.Stdout = out
-	root := command(env)
+	root := rootCommand(env)
 	root.SetArgs(args)
 	root.SetIn(env.Stdin)
-	root.SetOut(asText{env.Stdout})
-	root.SetErr(asText{env.Stderr})
-	begun := false
-	eachCommand(root, func(cmd *cobra.Command) { noteBeginning(cmd, &begun) })
+	root.SetOut(terminalWriter{env.Stdout})
+	root.SetErr(terminalWriter{env.Stderr})
+	started := false
+	eachCommand(root, func(cmd *cobra.Command) { recordStart(cmd, &started) })
 	cmd, err := root.ExecuteC()
-	if err = cmp.Or(out.failure(), err); err == nil {
+	if writeErr := out.firstError(); writeErr != nil {
+		err = writeErr
+	}
+	if err == nil {
 		return 0
 	}
 	if !errors.Is(err, errFailed) {
-		fmt.Fprintln(asText{env.Stderr}, "acm:", strings.TrimSpace(err.Error()))
+		fmt.Fprintln(terminalWriter{env.Stderr}, "acm:", strings.TrimSpace(err.Error()))
 	}
-	if !begun {
-		fmt.Fprintln(env.Stderr, howTo(cmd))
+	if !started {
+		fmt.Fprintln(env.Stderr, usageHint(cmd))
 	}
 	return 1
 }
@@ -73,7 +76,8 @@ func (a *checkedWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-func (a *checkedWriter) failure() error {
+// firstError returns the error of the first write that failed, or nil.
+func (a *checkedWriter) firstError() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.failed == nil {
@@ -82,6 +86,7 @@ func (a *checkedWriter) failure() error {
 	return fmt.Errorf("writing the output: %w", a.failed)
 }
 
+// eachCommand calls visit for the command and all commands below it.
 func eachCommand(cmd *cobra.Command, visit func(*cobra.Command)) {
 	visit(cmd)
 	for _, sub := range cmd.Commands() {
@@ -89,20 +94,20 @@ func eachCommand(cmd *cobra.Command, visit func(*cobra.Command)) {
 	}
 }
 
-// noteBeginning records that a command has started. An earlier error is a usage error.
-func noteBeginning(cmd *cobra.Command, begun *bool) {
+// recordStart wraps the command's RunE so that it sets started. An error before that is a usage error.
+func recordStart(cmd *cobra.Command, started *bool) {
 	run := cmd.RunE
 	if run == nil {
 		return
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		*begun = true
+		*started = true
 		return run(cmd, args)
 	}
 }
 
-// howTo is how a command is called, in one line: cobra's own words for a missing argument do not say which.
-func howTo(cmd *cobra.Command) string {
+// usageHint returns one line on how to call the command. cobra's own error does not name a missing argument.
+func usageHint(cmd *cobra.Command) string {
 	more := cmd.CommandPath() + " --help"
 	if cmd.HasAvailableSubCommands() {
 		return "see: " + more
@@ -110,7 +115,7 @@ func howTo(cmd *cobra.Command) string {
 	return "usage: " + strings.TrimSuffix(cmd.UseLine(), " [flags]") + "; more: " + more
 }
 
-func command(env Env) *cobra.Command {
+func rootCommand(env Env) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "acm",
 		Short:         "Decides whether a pod of a stateful application may be touched now",
@@ -118,13 +123,13 @@ func command(env Env) *cobra.Command {
 		SilenceErrors: true,
 		Version:       buildinfo.Version(),
 	}
-	root.AddCommand(forPods(runtime.GOOS, serveCommand(env)), forPods(runtime.GOOS, agentCommand(env)))
+	root.AddCommand(restrictToLinux(runtime.GOOS, serveCommand(env)), restrictToLinux(runtime.GOOS, agentCommand(env)))
 	root.AddCommand(newCommand(), checkCommand(), testCommand(), policyCommand(), exportCommand(), collectCommand(), evalCommand(), explainCommand(), replayCommand(), previewCommand(), inspectCommand(), bundleCommand(), versionCommand())
 	return root
 }
 
-// needFlags marks flags without which a command does nothing.
-func needFlags(cmd *cobra.Command, flags ...string) {
+// requireFlags marks flags as required. It panics if one does not exist.
+func requireFlags(cmd *cobra.Command, flags ...string) {
 	for _, name := range flags {
 		if err := cmd.MarkFlagRequired(name); err != nil {
 			panic(err)

@@ -30,13 +30,13 @@ const schemaBase = "acm://schema/"
 
 // schemaDocuments returns the parsed schemas by name. It panics if one is broken: all are built in.
 var schemaDocuments = sync.OnceValue(func() map[string]any {
-	input, noInput := fs.ReadFile(policies.Files(), policies.InputSchema)
-	facts, noFacts := fs.ReadFile(policies.Files(), policies.FactsSchema)
+	input, inputErr := fs.ReadFile(policies.Files(), policies.InputSchema)
+	facts, factsErr := fs.ReadFile(policies.Files(), policies.FactsSchema)
 	documents := map[string]any{}
 	for name, text := range map[string][]byte{"input": input, "facts": facts, "operation": operationSchema} {
 		var document any
-		unread := yaml.Unmarshal(text, &document)
-		if err := errors.Join(noInput, noFacts, unread); err != nil {
+		parseErr := yaml.Unmarshal(text, &document)
+		if err := errors.Join(inputErr, factsErr, parseErr); err != nil {
 			panic(err)
 		}
 		documents[name] = document
@@ -54,12 +54,13 @@ func newSchemas() schemas {
 	return s
 }
 
-// violations lists what is wrong with a document, sorted by path.
-func (s schemas) violations(name string, doc any) []*jsonschema.ValidationError {
-	all := make([]*jsonschema.ValidationError, 1)
-	if !errors.As(s.MustCompile(schemaBase+name).Validate(doc), &all[0]) {
+// findViolations validates a document against the named schema. It returns the innermost violations, sorted by path.
+func (s schemas) findViolations(name string, doc any) []*jsonschema.ValidationError {
+	var outermost *jsonschema.ValidationError
+	if !errors.As(s.MustCompile(schemaBase+name).Validate(doc), &outermost) {
 		return nil
 	}
+	all := []*jsonschema.ValidationError{outermost}
 	for i := 0; i < len(all); i++ {
 		all = append(all, all[i].Causes...)
 	}
@@ -69,34 +70,40 @@ func (s schemas) violations(name string, doc any) []*jsonschema.ValidationError 
 	return slices.DeleteFunc(all, func(v *jsonschema.ValidationError) bool { return len(v.Causes) > 0 })
 }
 
-// checkFile says what is wrong in a file of facts or an operation, in which line, and what to write instead. decoding
-// is the error of the file's strict decoder, which tells neither. raw is the file. text is what is validated.
-func checkFile(schema, file string, raw, text []byte, decoding error) error {
+// checkFile returns the mistakes in a file of facts or an operation, each with its line and what to write instead. decodeErr is the
+// error of the file's strict decoder, which has neither. raw is the file's content, and text is what is validated.
+func checkFile(schema, file string, raw, text []byte, decodeErr error) error {
 	var doc any
-	var above []string
-	if err := json.Unmarshal(text, &doc); err != nil && yaml.UnmarshalStrict(text, &doc) != nil {
-		return bundle.Problems{bundle.SyntaxProblem(file, raw, cmp.Or(decoding, err))}
+	var pathPrefix []string
+	if jsonErr := json.Unmarshal(text, &doc); jsonErr != nil {
+		if yamlErr := yaml.UnmarshalStrict(text, &doc); yamlErr != nil {
+			return bundle.Problems{bundle.SyntaxProblem(file, raw, cmp.Or(decodeErr, jsonErr))}
+		}
 	}
-	if wrapper, _ := doc.(map[string]any); schema == "facts" && wrapper["facts"] != nil {
-		doc, above = wrapper["facts"], []string{"facts"}
+	wrapper, _ := doc.(map[string]any)
+	if schema == "facts" && wrapper["facts"] != nil {
+		doc = wrapper["facts"]
+		pathPrefix = []string{"facts"}
 	}
 	s := newSchemas()
 	var found []error
-	for _, v := range s.violations(schema, withoutBlanks(doc)) {
-		const most = 5
-		if len(found) < most && counts(v, schema, decoding == nil) {
-			path, message := s.describe(v)
-			found = append(found, fmt.Errorf("%s:%d: %s", file, max(1, bundle.LineOf(raw, slices.Concat(above, path))), message))
+	for _, v := range s.findViolations(schema, withoutBlanks(doc)) {
+		const maxErrors = 5
+		if len(found) < maxErrors && rejectsFile(v, schema, decodeErr == nil) {
+			path, message := s.describeViolation(v)
+			line := max(1, bundle.LineOf(raw, slices.Concat(pathPrefix, path)))
+			found = append(found, fmt.Errorf("%s:%d: %s", file, line, message))
 		}
 	}
-	if found == nil && decoding != nil {
-		return bundle.Problems{bundle.SyntaxProblem(file, raw, decoding)}
+	if found == nil && decodeErr != nil {
+		return bundle.Problems{bundle.SyntaxProblem(file, raw, decodeErr)}
 	}
 	return errors.Join(found...)
 }
 
-// counts tells whether a violation refuses a file. The schema of facts says what a policy gets; a person may write less.
-func counts(v *jsonschema.ValidationError, schema string, decoded bool) bool {
+// rejectsFile reports whether a violation makes the file invalid. The schema of facts describes what a policy gets, and a person may
+// write less. decoded is true if the strict decoder accepted the file.
+func rejectsFile(v *jsonschema.ValidationError, schema string, decoded bool) bool {
 	switch v.ErrorKind.(type) {
 	case *kind.Required, *kind.Minimum:
 		return schema == "operation"
@@ -130,10 +137,12 @@ var typeNames = map[string]string{
 	"object": "keys with values", "array": "a list", "string": "a text", "number": "a number", "integer": "a whole number", "boolean": "true or false",
 }
 
-// describe words a violation, and gives the path whose line shows it.
-func (s schemas) describe(v *jsonschema.ValidationError) (path []string, message string) {
-	path, schema := v.InstanceLocation, s.MustCompile(v.SchemaURL)
-	at, want := cmp.Or(bundle.Dotted(path), "the document"), schema.Description
+// describeViolation returns a message for a violation, and the path in the document whose line shows it.
+func (s schemas) describeViolation(v *jsonschema.ValidationError) (path []string, message string) {
+	path = v.InstanceLocation
+	schema := s.MustCompile(v.SchemaURL)
+	at := cmp.Or(bundle.Dotted(path), "the document")
+	want := schema.Description
 	switch k := v.ErrorKind.(type) {
 	case *kind.AdditionalProperties:
 		key := slices.Min(k.Properties)

@@ -56,7 +56,7 @@ func startServe(t *testing.T, kubeconfig, id, dir string, peers ...string) *serv
 		return fmt.Sprintf("%s-%d", id, ids)
 	}}
 	go func() {
-		ended <- serve(ctx, serveOptions{bundles: dir, listen: anyPort, health: anyPort, metrics: anyPort, console: anyPort, kubeconfig: kubeconfig,
+		ended <- runServe(ctx, serveOptions{bundles: dir, listen: anyPort, health: anyPort, metrics: anyPort, console: anyPort, kubeconfig: kubeconfig,
 			peers: peers, decisionLog: "-"}, env, logr.FromSlogHandler(slog.NewJSONHandler(out, nil)))
 	}()
 	conn, err := grpc.NewClient(out.address(t, "grpc"), grpc.WithTransportCredentials(insecure.NewCredentials()))

@@ -14,39 +14,42 @@ import (
 	"assent.dev/assent/acm/internal/policies/teampolicy"
 )
 
-// addPolicies makes what decides: the bundles of the cluster, and the Policies of the teams.
+// addPolicies creates the manager of the cluster's bundles, and the registry of the teams' Policies.
 func (p *process) addPolicies(o serveOptions, config *rest.Config, gate bundle.Gate, collecting collect.Options) error {
 	config = rest.CopyConfig(config)
 	config.QPS = -1 // each namespace has a limit; one for all would let a team delay the others
-	client, err1 := kubernetes.NewForConfig(config)
-	objects, err2 := dynamic.NewForConfig(config)
-	if err := errors.Join(err1, err2); err != nil {
+	client, clientErr := kubernetes.NewForConfig(config)
+	objects, objectsErr := dynamic.NewForConfig(config)
+	if err := errors.Join(clientErr, objectsErr); err != nil {
 		return fmt.Errorf("creating the Kubernetes client: %w", err)
 	}
 	p.bundles = bundle.NewManager(bundle.Options{
 		Dir: o.bundles, Key: o.key, Gate: gate, Clock: collecting.Clock, Log: p.log.WithName("bundles"), MaxAge: o.bundleMaxAge, Linger: bundle.Linger,
 		Changed: func(name string) {
 			p.teams.BundleChanged(name)
-			if p.server.BundleChanged(name); name == o.floor {
+			p.server.BundleChanged(name)
+			if name == o.floor {
 				p.server.FloorChanged()
 			}
 		},
 	})
 	p.teams = teampolicy.New(teampolicy.Options{
-		Bundles: p.bundles, Floor: o.floor, Gate: gate, Budget: o.budget, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
+		Bundles: p.bundles, Floor: o.floor, Gate: gate, Budget: o.evaluationCPULimit, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
 		PodSecrets: o.podSecrets, Actions: collectors.Actions(),
 		Clock: collecting.Clock, Log: p.log.WithName("policies"), Changed: func(namespace, name string) { p.server.PolicyChanged(namespace, name) },
 	})
 	return nil
 }
 
-// prerequisites are closed once every bundle has been tried or is slow to load, and the caches show what the cluster shows.
-func (p *process) prerequisites() [3]<-chan struct{} {
+// loadedSignals returns three channels. They are closed once every bundle has been tried or is slow to load, and the caches of pods
+// and Policies are synced.
+func (p *process) loadedSignals() [3]<-chan struct{} {
 	return [...]<-chan struct{}{p.bundles.Loaded(), p.pods.Synced(), p.teams.Synced()}
 }
 
-func (p *process) ready() bool {
-	for _, done := range p.prerequisites() {
+// isReady reports whether bundles and caches are loaded.
+func (p *process) isReady() bool {
+	for _, done := range p.loadedSignals() {
 		select {
 		case <-done:
 		default:

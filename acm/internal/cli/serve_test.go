@@ -155,7 +155,7 @@ func TestServeAnswersOnlyClientsWithACertificate(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() {
 		env := Env{Stdout: out, Stderr: out, NewID: func() string { return "id" }}
-		ended <- serve(ctx, serveOptions{bundles: t.TempDir(), listen: anyPort, tls: ours, clients: clients, kubeconfig: kubeconfig},
+		ended <- runServe(ctx, serveOptions{bundles: t.TempDir(), listen: anyPort, tls: ours, clients: clients, kubeconfig: kubeconfig},
 			env, logr.FromSlogHandler(slog.NewJSONHandler(out, nil)))
 	}()
 	listen := out.address(t, "grpc")
@@ -192,7 +192,7 @@ func TestServeSaysHowOpenItIs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := &log{}
-			_, _, err := guard(c.files, c.clients, logr.FromSlogHandler(slog.NewJSONHandler(out, nil)))
+			_, _, err := serverSecurity(c.files, c.clients, logr.FromSlogHandler(slog.NewJSONHandler(out, nil)))
 			require.Contains(t, fmt.Sprint(out.String(), err), c.want)
 		})
 	}

@@ -27,13 +27,15 @@ const (
 	webhookBurst = 250
 )
 
-// addWebhook serves the webhook acm.evictions.assent.dev. It needs no token: it stores nothing, and tells only whether a pod is held.
+// addWebhook adds the server of the webhook acm.evictions.assent.dev, if --webhook is set. Callers need no token: the webhook stores
+// nothing, and reveals only whether a pod's eviction is refused.
 func (p *process) addWebhook(o serveOptions, config *rest.Config) error {
 	if o.webhook == "" {
 		return nil
 	}
 	config = rest.CopyConfig(config)
-	config.QPS, config.Burst = webhookQPS, webhookBurst
+	config.QPS = webhookQPS
+	config.Burst = webhookBurst
 	objects, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return fmt.Errorf("creating the webhook's Kubernetes client: %w", err)
@@ -43,13 +45,14 @@ func (p *process) addWebhook(o serveOptions, config *rest.Config) error {
 		return err
 	}
 	server := &http.Server{Addr: o.webhook, Handler: probe.UnansweredEvictions(dryRunWith(objects)), ReadTimeout: headerTimeout}
-	// A connection that is kept open stays with this replica, and the API server does not repeat a call that meets its end.
+	// An open connection would stay with this replica, and the API server does not retry a call that fails because the replica stops.
 	server.SetKeepAlivesEnabled(false)
-	p.web = append(p.web, page{server, "webhook", tls.NewListener(listener, webhookTLS(o.tls))})
+	p.httpServers = append(p.httpServers, httpServer{server, "webhook", tls.NewListener(listener, webhookTLS(o.tls))})
 	return nil
 }
 
-// webhookTLS reads the files for each connection, so a renewed certificate counts at once. Calls are rare.
+// webhookTLS returns a configuration that reads the files for each connection, so a renewed certificate is used at once. Calls are
+// rare.
 func webhookTLS(files transport.Files) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		pair, err := tls.LoadX509KeyPair(files.Certificate, files.Key)
@@ -57,6 +60,7 @@ func webhookTLS(files transport.Files) *tls.Config {
 	}}
 }
 
+// dryRunWith returns a function that creates an Inspection as a dry run.
 func dryRunWith(objects dynamic.Interface) probe.DryRun {
 	inspections := objects.Resource(v1alpha1.GroupVersion.WithResource("inspections"))
 	return func(ctx context.Context, i *v1alpha1.Inspection) error {

@@ -12,8 +12,9 @@ import (
 //go:embed shipped.txt
 var shippedText string
 
-// shipped maps the revisions that passed their tests with this program to the number of those tests.
-func shipped() map[string]int {
+// shippedTestCounts returns the number of passed tests for each revision of a shipped bundle. These tests have passed with this
+// binary.
+func shippedTestCounts() map[string]int {
 	passed := map[string]int{}
 	for line := range strings.Lines(shippedText) {
 		revision, count, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -12,5 +12,5 @@ import (
 )
 
 func TestWhatAManifestMayDeclareIsWhatThisProgramCollects(t *testing.T) {
-	require.ElementsMatch(t, bundle.Collectors(), append(slices.Collect(maps.Keys(allKinds("", ""))), facts.Kubernetes))
+	require.ElementsMatch(t, bundle.Collectors(), append(slices.Collect(maps.Keys(allCollectorKinds("", ""))), facts.Kubernetes))
 }

@@ -7,15 +7,15 @@ import (
 	"unicode"
 )
 
-// asText is a writer for output that quotes policies and pods. Only line breaks and tabs pass as control characters: any other could
-// move the cursor, hide a line, or turn it around.
-type asText struct{ to io.Writer }
+// terminalWriter is a writer for output that quotes policies and pods. It escapes all control characters but line breaks and tabs,
+// because they could move the cursor, hide a line, or reverse it.
+type terminalWriter struct{ to io.Writer }
 
-// Write takes whole characters.
-func (t asText) Write(p []byte) (int, error) {
+// Write writes the escaped text. p must not end in the middle of a UTF-8 character.
+func (t terminalWriter) Write(p []byte) (int, error) {
 	var text strings.Builder
 	for _, r := range strings.ReplaceAll(string(p), "\r\n", "\n") { // as in a file from Windows
-		if unicode.IsControl(r) && r != '\n' && r != '\t' || unicode.Is(unicode.Bidi_Control, r) {
+		if needsEscape(r) {
 			fmt.Fprintf(&text, `\u%04x`, r) // as JSON writes it, so JSON stays JSON
 		} else {
 			text.WriteRune(r)
@@ -23,4 +23,11 @@ func (t asText) Write(p []byte) (int, error) {
 	}
 	_, err := io.WriteString(t.to, text.String())
 	return len(p), err
+}
+
+func needsEscape(r rune) bool {
+	if r == '\n' || r == '\t' {
+		return false
+	}
+	return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
 }

@@ -29,17 +29,19 @@ Then each is asked about all states of up to three members, and a sample of five
 is a warning, with the smallest such state as a test to paste.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
-			ctx, out := cmd.Context(), cmd.OutOrStdout()
-			return eachBundle(ctx, out, dirs, key, testLoaded, func(gate bundle.Gate, f bundle.Folder) bool { return testOne(ctx, out, gate, f, quiet, update) })
+			ctx := cmd.Context()
+			out := cmd.OutOrStdout()
+			visit := func(gate bundle.Gate, f bundle.Folder) bool { return testBundle(ctx, out, gate, f, quiet, update) }
+			return eachBundle(ctx, out, dirs, key, testLoaded, visit)
 		},
 	}
-	keyFlags(cmd.Flags(), &key)
+	addKeyFlags(cmd.Flags(), &key)
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print failing tests only")
 	cmd.Flags().BoolVar(&update, "update", false, "write the facts that a folder's recordings give, for opa test")
 	return cmd
 }
 
-// policyVisit looks at a Policy that has passed the gate, and reports whether it is good.
+// policyVisit runs further checks on a Policy that has passed the load gate, and reports whether they pass.
 type policyVisit func(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) bool
 
 // eachBundle visits the bundles and Policies in dirs. The error is errFailed if there are none, or if a visit returns false.
@@ -49,7 +51,8 @@ func eachBundle(ctx context.Context, out io.Writer, dirs []string, key bundle.Ke
 	if err != nil {
 		return err
 	}
-	if gate.Key, err = key.Read(); err != nil {
+	gate.Key, err = key.Read()
+	if err != nil {
 		return err
 	}
 	failed := false
@@ -71,7 +74,9 @@ func eachBundle(ctx context.Context, out io.Writer, dirs []string, key bundle.Ke
 			failed = true
 		}
 		for _, f := range folders {
-			failed = !visit(gate, f) || failed
+			if !visit(gate, f) {
+				failed = true
+			}
 		}
 		for _, p := range bundle.Duplicates(folders) {
 			fmt.Fprintf(out, "%s: FAILED, a running ACM takes none of them\n", p)
@@ -84,13 +89,13 @@ func eachBundle(ctx context.Context, out io.Writer, dirs []string, key bundle.Ke
 	return nil
 }
 
-// testOne prints one bundle's results and gives whether it would be put in force and is tested.
-func testOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder, quiet, update bool) bool {
+// testBundle prints one bundle's test results. It reports whether an ACM would load the bundle, and the bundle is tested.
+func testBundle(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder, quiet, update bool) bool {
 	content, err := bundle.Read(f)
 	if err != nil {
-		return refused(out, f.Name, err)
+		return printRefusal(out, f.Name, err)
 	}
-	current := isCollected(ctx, out, f, content, update)
+	factsUpToDate := checkCollectedFacts(ctx, out, f, content, update)
 	loaded, report, err := gate.Load(ctx, content)
 	for _, t := range report.Results {
 		printTest(out, t, quiet)
@@ -100,19 +105,22 @@ func testOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Fold
 			fmt.Fprintf(out, "%s: REFUSED, %d of %d tests failed\n", f.Name, report.Failed, report.Passed+report.Failed)
 			return false
 		}
-		return refused(out, f.Name, err)
+		return printRefusal(out, f.Name, err)
 	}
 	for _, w := range loaded.Bundle.Warnings {
-		fmt.Fprintf(out, "%s%s\n", severity(w), w)
+		fmt.Fprintf(out, "%s%s\n", warningPrefix(w), w)
 	}
-	return current && testLoaded(ctx, out, f.Name, loaded) && conclude(out, f, loaded)
+	if !factsUpToDate || !testLoaded(ctx, out, f.Name, loaded) {
+		return false
+	}
+	return printSummaryLine(out, f, loaded)
 }
 
-// conclude prints one line about a bundle that the gate let through, and gives whether it is tested.
-func conclude(out io.Writer, f bundle.Folder, loaded *bundle.Loaded) bool {
+// printSummaryLine prints the result of a bundle that has passed the load gate. It reports whether the bundle counts as tested.
+func printSummaryLine(out io.Writer, f bundle.Folder, loaded *bundle.Loaded) bool {
 	report := loaded.Tests
 	switch {
-	case failsCheck(out, f.Name, loaded):
+	case reportCheckFailure(out, f.Name, loaded):
 		return false
 	case f.Tarball && len(report.Results) == 0:
 		fmt.Fprintf(out, "%s: ok, built without its tests, revision %s\n", f.Name, loaded.Policy.Revision())
@@ -135,15 +143,17 @@ func printOutdated(out io.Writer, name string, report bundle.Report) {
 	fmt.Fprintf(out, "%s: ok, but %d of %d tests expect what an earlier release did\n", name, report.Failed, report.Passed+report.Failed)
 }
 
-func severity(warning bundle.Problem) string {
+// warningPrefix returns "warning: ", or nothing for a warning that fails the command.
+func warningPrefix(warning bundle.Problem) string {
 	if warning.FailsCheck {
 		return ""
 	}
 	return "warning: "
 }
 
-// failsCheck prints the last line for a bundle that a running ACM would take, though it reads what never exists.
-func failsCheck(out io.Writer, name string, loaded *bundle.Loaded) bool {
+// reportCheckFailure prints the FAILED line and returns true if the bundle reads facts or groups that never exist. A running ACM would
+// still load such a bundle.
+func reportCheckFailure(out io.Writer, name string, loaded *bundle.Loaded) bool {
 	fails := slices.ContainsFunc(loaded.Bundle.Warnings, func(w bundle.Problem) bool { return w.FailsCheck })
 	if fails {
 		fmt.Fprintf(out, "%s: FAILED, it reads facts or groups that never exist\n", name)
@@ -151,18 +161,19 @@ func failsCheck(out io.Writer, name string, loaded *bundle.Loaded) bool {
 	return fails
 }
 
-// isCollected says whether opa test would see the facts that the recordings give now. With update it writes them.
-func isCollected(ctx context.Context, out io.Writer, f bundle.Folder, c *bundle.Content, update bool) bool {
+// checkCollectedFacts reports whether opa test would see the facts that the collectors now derive from the bundle's recordings. With
+// update, it writes those facts and reloads c.
+func checkCollectedFacts(ctx context.Context, out io.Writer, f bundle.Folder, c *bundle.Content, update bool) bool {
 	rel, text, err := c.CollectedFile(ctx)
 	switch {
-	case err != nil || rel == "" || f.Tarball: // the gate tells the error
+	case err != nil || rel == "" || f.Tarball: // the load gate reports the error
 		return true
 	case !update:
 		fmt.Fprintf(out, "%s: FAILED, %s is not what the collectors make of the recordings, so opa test would mislead; run acm test --update\n", f.Name, rel)
 		return false
 	}
 	if err := writeFile(f.Path, rel, text); err != nil {
-		return refused(out, f.Name, err)
+		return printRefusal(out, f.Name, err)
 	}
 	if again, err := bundle.Read(f); err == nil {
 		*c = *again
@@ -171,7 +182,8 @@ func isCollected(ctx context.Context, out io.Writer, f bundle.Folder, c *bundle.
 	return true
 }
 
-func refused(out io.Writer, name string, err error) bool {
+// printRefusal prints the problems in err and a REFUSED line. It always returns false, for the caller to return.
+func printRefusal(out io.Writer, name string, err error) bool {
 	for _, p := range bundle.ProblemsOf(err) {
 		fmt.Fprintln(out, p)
 	}

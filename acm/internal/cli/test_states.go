@@ -15,7 +15,8 @@ import (
 // statesTimeout ends the exhaustive check of rules that are far slower than the shipped ones.
 const statesTimeout = 2 * time.Minute
 
-// testLoaded is what acm test does beyond acm check. It reports whether no test has failed.
+// testLoaded runs what acm test does beyond acm check: it fails outdated tests, and runs the exhaustive check. It reports whether no
+// test has failed.
 func testLoaded(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) bool {
 	if slices.ContainsFunc(loaded.Bundle.Warnings, func(w bundle.Problem) bool { return w.OutdatedTest }) {
 		fmt.Fprintf(out, "%s: FAILED, a test expects what an earlier release did; a running ACM takes the rules, with a warning\n", name)
@@ -29,7 +30,7 @@ func testLoaded(ctx context.Context, out io.Writer, name string, loaded *bundle.
 	return true
 }
 
-// printStates prints what the exhaustive check has found. Findings are warnings, since a team may mean what it has written.
+// printStates prints what the exhaustive check has found. Findings are warnings, since a team may intend such rules.
 func printStates(out io.Writer, name string, r exhaustive.Report) {
 	for _, f := range r.Findings {
 		fmt.Fprintf(out, "warning: %s: %s. That happens in %d of %d states. This test fails until the rules change:\n\n%s\n",

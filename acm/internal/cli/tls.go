@@ -15,8 +15,8 @@ import (
 	"assent.dev/assent/proto/acm/transport"
 )
 
-// tlsFlags are the same for the server and for its clients.
-func tlsFlags(cmd *cobra.Command, files *transport.Files) {
+// addTLSFlags adds the TLS flags, which are the same for the server and for its clients.
+func addTLSFlags(cmd *cobra.Command, files *transport.Files) {
 	f := cmd.Flags()
 	f.StringVar(&files.Certificate, "tls-cert", "", "file with the certificate (PEM) to show to the other side, for example /tls/tls.crt; empty: no TLS")
 	f.StringVar(&files.Key, "tls-key", "", "file with the key of --tls-cert, for example /tls/tls.key")
@@ -24,7 +24,7 @@ func tlsFlags(cmd *cobra.Command, files *transport.Files) {
 	cmd.MarkFlagsRequiredTogether("tls-cert", "tls-key", "tls-ca")
 }
 
-// clientCredentials are for calls to an ACM.
+// clientCredentials returns the credentials for calls to an ACM. Without files, the connection is not encrypted.
 func clientCredentials(files transport.Files) (credentials.TransportCredentials, error) {
 	if files == (transport.Files{}) {
 		return insecure.NewCredentials(), nil
@@ -32,8 +32,8 @@ func clientCredentials(files transport.Files) (credentials.TransportCredentials,
 	return files.Credentials(func(error) {})
 }
 
-// guard returns the TLS options of the server, and the file of clients. Either may be nil.
-func guard(files transport.Files, clients string, log logr.Logger) ([]grpc.ServerOption, *access.File, error) {
+// serverSecurity returns the gRPC server's TLS options, and the opened file of --clients. Either may be nil.
+func serverSecurity(files transport.Files, clients string, log logr.Logger) ([]grpc.ServerOption, *access.File, error) {
 	if files == (transport.Files{}) {
 		if clients != "" {
 			return nil, nil, errors.New("--clients tells clients apart by their certificates: add --tls-cert, --tls-key and --tls-ca")
@@ -41,13 +41,15 @@ func guard(files transport.Files, clients string, log logr.Logger) ([]grpc.Serve
 		log.Info("gRPC is not encrypted and whoever reaches it may ask; on more than one machine use --tls-cert, --tls-key and --tls-ca")
 		return nil, nil, nil
 	}
-	// A refused client retries without end.
-	seldom := &rate.Sometimes{First: 10, Interval: time.Minute}
-	shown, err := files.Credentials(func(err error) { seldom.Do(func() { log.Error(err, "TLS") }) })
+	// A refused client retries forever, so the log is rate-limited.
+	logLimit := &rate.Sometimes{First: 10, Interval: time.Minute}
+	creds, err := files.Credentials(func(err error) {
+		logLimit.Do(func() { log.Error(err, "TLS") })
+	})
 	if err != nil {
 		return nil, nil, err
 	}
-	options := []grpc.ServerOption{grpc.Creds(shown)}
+	options := []grpc.ServerOption{grpc.Creds(creds)}
 	if clients == "" {
 		log.Info("every client with a certificate of the CA may ask about everything; --clients limits that", "authority", files.CA)
 		return options, nil, nil

@@ -16,7 +16,7 @@ const (
 // decisionSpans adds a span for each decision to the trace of the pod's change. Without a Tracer it does nothing.
 type decisionSpans struct{ *tracing.Tracer }
 
-// Decided sends no facts, so the masks of the decision log need no counterpart here.
+// Decided sends a span for the decision. The span has no facts, so --decision-log-mask need not be applied.
 func (s decisionSpans) Decided(e contract.Entry) {
 	if s.Tracer == nil || e.Preview || e.Key == "" {
 		return
