@@ -1,4 +1,4 @@
-// Package access says which client may ask about which applications, by the names in its certificate.
+// Package access decides which client may read or evaluate which applications, by the names in its certificate.
 package access
 
 import (
@@ -11,13 +11,12 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Clients are all who may ask, by a name that stands in their certificate: a DNS name, a URI, an email address or the
-// common name.
+// Clients are the allowed clients, by a name in their certificate: a DNS name, a URI, an email address or the common name.
 type Clients map[string]Client
 
 // Client is what one client may ask about. Entries of the lists may be patterns as in path.Match, such as "team-a-*" or "*".
 type Client struct {
-	// Clusters by the name that the operator gives its own (--cluster).
+	// Clusters are named as in the operator's flag --cluster.
 	Clusters   []string `json:"clusters"`
 	Namespaces []string `json:"namespaces"`
 	// ReadOnly clients may inspect and preview. Only an operator needs to evaluate.
@@ -53,33 +52,33 @@ func Parse(text []byte) (Clients, error) {
 	return file.Clients, nil
 }
 
-// Check is nil if one of a certificate's names may read the namespace. With evaluate, that name must not be read-only.
+// Check returns nil if one of a certificate's names may read the namespace. With evaluate, that name must not be read-only.
 // The error names the client and the namespace, and says what to change.
 func (c Clients) Check(names []string, cluster, namespace string, evaluate bool) error {
-	known, reads := "", ""
+	var outOfScope, readOnly string
 	for _, name := range names {
 		client, ok := c[name]
 		switch {
-		case !ok:
-		case !matches(client.Clusters, cluster) || !matches(client.Namespaces, namespace):
-			known = name
+		case !ok: // this name has no entry
+		case !matchesAny(client.Clusters, cluster) || !matchesAny(client.Namespaces, namespace):
+			outOfScope = name
 		case evaluate && client.ReadOnly:
-			reads = name
+			readOnly = name
 		default:
 			return nil
 		}
 	}
 	where := fmt.Sprintf("namespace %q of cluster %q", namespace, cluster)
 	switch {
-	case reads != "":
-		return fmt.Errorf("client %q may only read %s: remove read_only from its entry in the ACM's --clients file", reads, where)
-	case known != "":
-		return fmt.Errorf("client %q may not ask about %s: add them to its entry in the ACM's --clients file", known, where)
+	case readOnly != "":
+		return fmt.Errorf("client %q may only read %s: remove read_only from its entry in the ACM's --clients file", readOnly, where)
+	case outOfScope != "":
+		return fmt.Errorf("client %q may not ask about %s: add them to its entry in the ACM's --clients file", outOfScope, where)
 	}
 	return fmt.Errorf("client %q may not ask about %s: no name of its certificate is in the ACM's --clients file; add an entry", names, where)
 }
 
-func matches(patterns []string, name string) bool {
+func matchesAny(patterns []string, name string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		ok, err := path.Match(p, name)
 		return ok && err == nil

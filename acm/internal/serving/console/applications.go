@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// maxSteps of an application are listed.
+	// maxSteps is how many open steps an application's page lists.
 	maxSteps = 50
-	// silentAfter: the operator asks every few seconds while a step is open.
+	// silentAfter is the time without a request after which the page warns. The operator sends one every few seconds while a step is open.
 	silentAfter = 30 * time.Second
 )
 
@@ -37,27 +37,34 @@ type summary struct {
 	Running    int  `json:"running"`
 	// Causes are from the sets' statuses. The stuck ones come first.
 	Causes []*v1alpha1.RootCause `json:"causes,omitempty"`
-	// First is the open step that says most.
+	// First is the most important open step, in the order of openSteps.
 	First *step `json:"first,omitempty"`
 	// Problems are what is wrong with the bundle, the collectors or the operator.
 	Problems []string  `json:"problems,omitempty"`
 	Asked    time.Time `json:"asked,omitzero"`
 }
 
-func (c *Console) summaries(all []server.Seen) []summary {
+func (c *Console) summarizeAll(all []server.Seen) []summary {
 	out := make([]summary, 0, len(all))
 	for _, seen := range all {
-		out = append(out, c.summaryOf(seen, c.steps(seen)))
+		out = append(out, c.summaryOf(seen, c.openSteps(seen)))
 	}
 	return out
 }
 
+// summaryOf counts an application's pods and open steps, and lists its problems. steps is the result of openSteps.
 func (c *Console) summaryOf(seen server.Seen, steps []step) summary {
 	a := seen.Application
 	s := summary{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy, Asked: seen.LastRequest}
-	counts := map[string]*int{stateDenied: &s.Denied, stateWaiting: &s.Waiting, stateRunning: &s.Running}
 	for i := range steps {
-		*counts[steps[i].State]++
+		switch steps[i].State {
+		case stateDenied:
+			s.Denied++
+		case stateWaiting:
+			s.Waiting++
+		case stateRunning:
+			s.Running++
+		}
 	}
 	if len(steps) > 0 {
 		s.First = &steps[0]
@@ -71,29 +78,44 @@ func (c *Console) summaryOf(seen server.Seen, steps []step) summary {
 	if seen.Facts == nil {
 		return s
 	}
-	s.Collecting, s.Pods = true, seen.Facts.Pods().Len()
+	s.Collecting = true
+	s.Pods = seen.Facts.Pods().Len()
 	s.Down = seen.Facts.Down().Len()
 	for name, m := range seen.Facts.Members().All() {
-		if p := seen.Facts.Pods().Get(name); p != nil && stateOf(p, m, "") == stateUnhealthy {
+		if p := seen.Facts.Pods().Get(name); p != nil && podState(p, m, "") == stateUnhealthy {
 			s.Unhealthy++
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(seen.Facts.Collectors())) {
-		if well, why := seen.Facts.Collectors()[name].Status(); !well {
+		if ok, why := seen.Facts.Collectors()[name].Status(); !ok {
 			s.Problems = append(s.Problems, fmt.Sprintf("Collector %s fails: %s", name, why))
 		}
 	}
 	return s
 }
 
-// urgency sorts the list; lower comes first.
-func (s *summary) urgency() int {
-	stuck, waits := len(s.Causes) > 0 && s.Causes[0].Stuck, s.Waiting+len(s.Causes) > 0 && s.Running == 0
-	return slices.Index([]bool{stuck, s.Denied > 0, waits, s.Running > 0, len(s.Problems)+s.Down+s.Unhealthy > 0, true}, true)
+// urgencyRank returns the application's rank in the list. Lower comes first.
+func (s *summary) urgencyRank() int {
+	stuck := len(s.Causes) > 0 && s.Causes[0].Stuck
+	waits := s.Waiting > 0 || len(s.Causes) > 0
+	hasProblems := len(s.Problems) > 0 || s.Down > 0 || s.Unhealthy > 0
+	switch {
+	case stuck:
+		return 0
+	case s.Denied > 0:
+		return 1
+	case waits && s.Running == 0:
+		return 2
+	case s.Running > 0:
+		return 3
+	case hasProblems:
+		return 4
+	}
+	return 5
 }
 
-// since is when the first cause, or else the first open step, began; zero without either.
-func (s *summary) since() time.Time {
+// waitingSince returns when the first cause began, or else the first open step. It returns the zero time without either.
+func (s *summary) waitingSince() time.Time {
 	if len(s.Causes) > 0 {
 		return sinceOf(s.Causes[0])
 	}
@@ -103,8 +125,9 @@ func (s *summary) since() time.Time {
 	return s.First.Since
 }
 
-// merged joins the replicas' lists. What is stuck comes first, then what is denied, then what has waited longest.
-func (c *Console) merged(answers []answer, warnings []string) (json.RawMessage, error) {
+// mergeApplicationLists joins the replicas' lists into the view of all applications. For each application, the replica with the newest
+// request wins. What is stuck comes first, then what is denied, then what has waited longest.
+func (c *Console) mergeApplicationLists(answers []replicaAnswer, warnings []string) (json.RawMessage, error) {
 	newest := map[[3]string]summary{}
 	for _, a := range answers {
 		var theirs []summary
@@ -125,10 +148,10 @@ func (c *Console) merged(answers []answer, warnings []string) (json.RawMessage, 
 	}
 	all = c.withCauses(all)
 	slices.SortFunc(all, func(a, b summary) int {
-		return cmp.Or(a.urgency()-b.urgency(), a.since().Compare(b.since()),
+		return cmp.Or(a.urgencyRank()-b.urgencyRank(), a.waitingSince().Compare(b.waitingSince()),
 			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Cluster, b.Cluster))
 	})
-	return json.Marshal(map[string]any{"applications": all, "nodes": c.o.Nodes.rows(), "warnings": append(warnings, c.o.Sets.notes()...)})
+	return json.Marshal(map[string]any{"applications": all, "nodes": c.o.Nodes.sortedRows(), "warnings": append(warnings, c.o.Sets.failureNotes()...)})
 }
 
 type operation struct {
@@ -137,9 +160,9 @@ type operation struct {
 	decision.Progress
 }
 
-// application is the head of an application's page.
-func (c *Console) application(_ context.Context, seen server.Seen, _ query) any {
-	steps := c.steps(seen)
+// applicationView returns the head of an application's page: its summary, operations, open steps and images.
+func (c *Console) applicationView(_ context.Context, seen server.Seen, _ query) any {
+	steps := c.openSteps(seen)
 	out := struct {
 		summary
 		Operations []operation `json:"operations"`
@@ -149,10 +172,12 @@ func (c *Console) application(_ context.Context, seen server.Seen, _ query) any 
 		// Collected is when each collector's newest facts began to be collected, in Unix seconds.
 		Collected map[string]float64 `json:"collected"`
 	}{summary: c.summaryOf(seen, steps), Steps: steps[:min(len(steps), maxSteps)], Collected: map[string]float64{}}
-	out.Images, out.Warnings = c.images(seen), c.o.Sets.notes()
+	out.Images = c.imageRows(seen)
+	out.Warnings = c.o.Sets.failureNotes()
 	out.addCauses(c.setsOf(seen.Application))
 	for i := range out.Steps {
-		if s := &out.Steps[i]; s.State == stateRunning && isStuck(out.Causes, seen, s.Pod) {
+		s := &out.Steps[i]
+		if s.State == stateRunning && isStuck(out.Causes, seen, s.Pod) {
 			s.State = stateStuck
 		}
 	}

@@ -14,24 +14,32 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// stateStuck is of a pod, or of its running step, that a stuck cause names.
+// stateStuck is the state of a pod that a stuck cause names, and of its running step.
 const stateStuck = "stuck"
 
 func (c *Console) setsOf(a decision.ApplicationRef) []*set {
 	return c.o.Sets.byApplication()[cache.NewObjectName(a.Namespace, a.Name)]
 }
 
-// causesOf lists the causes as the operator wrote them: the stuck ones first, then the oldest. Sets may share a cause.
+// causesOf returns the sets' causes as the operator wrote them: the stuck ones first, then the oldest. A cause that several sets share
+// is listed once.
 func causesOf(sets []*set) (causes []*v1alpha1.RootCause) {
 	sets = slices.DeleteFunc(slices.Clone(sets), func(s *set) bool { return s.cause == nil })
-	rank := func(s *set) int { return slices.Index([]bool{s.cause.Stuck, true}, true) }
+	rank := func(s *set) int {
+		if s.cause.Stuck {
+			return 0
+		}
+		return 1
+	}
 	slices.SortFunc(sets, func(a, b *set) int {
 		return cmp.Or(rank(a)-rank(b), sinceOf(a.cause).Compare(sinceOf(b.cause)), cmp.Compare(a.Name, b.Name))
 	})
 	listed := map[[3]string]bool{}
 	for _, s := range sets {
-		if key := [3]string{s.cause.Code, s.cause.Subject, s.cause.Set}; !listed[key] {
-			listed[key], causes = true, append(causes, s.cause)
+		key := [3]string{s.cause.Code, s.cause.Subject, s.cause.Set}
+		if !listed[key] {
+			listed[key] = true
+			causes = append(causes, s.cause)
 		}
 	}
 	return causes
@@ -41,7 +49,7 @@ func sinceOf(cause *v1alpha1.RootCause) time.Time {
 	return ptr.Deref(cause.Since, metav1.Time{}).Time
 }
 
-// addCauses adds what the statuses of the application's sets say.
+// addCauses adds the causes from the statuses of the application's sets. A stalled set without a cause is added as a problem.
 func (s *summary) addCauses(sets []*set) {
 	s.Causes = causesOf(sets)
 	if len(s.Causes) == 0 && slices.ContainsFunc(sets, func(one *set) bool { return one.stalled }) {
@@ -51,25 +59,27 @@ func (s *summary) addCauses(sets []*set) {
 
 // withCauses adds the causes to the list, and the applications that have a cause but are known to no replica.
 func (c *Console) withCauses(all []summary) []summary {
-	sets, listed := c.o.Sets.byApplication(), map[cache.ObjectName]bool{}
+	sets := c.o.Sets.byApplication()
+	listed := map[cache.ObjectName]bool{}
 	for i := range all {
 		key := cache.NewObjectName(all[i].Namespace, all[i].Name)
 		all[i].addCauses(sets[key])
 		listed[key] = true
 	}
-	for key, its := range sets {
+	for key, applicationSets := range sets {
 		if listed[key] {
 			continue
 		}
-		s := summary{Namespace: key.Namespace, Name: key.Name, Policy: policyOf(its)}
-		if s.addCauses(its); len(s.Causes)+len(s.Problems) > 0 {
+		s := summary{Namespace: key.Namespace, Name: key.Name, Policy: policyOf(applicationSets)}
+		s.addCauses(applicationSets)
+		if len(s.Causes) > 0 || len(s.Problems) > 0 {
 			all = append(all, s)
 		}
 	}
 	return all
 }
 
-// policyOf gives the same answer each time, even if the sets disagree.
+// policyOf returns the policy of the set whose name sorts first, so the result is stable even if the sets disagree.
 func policyOf(sets []*set) string {
 	return slices.MinFunc(sets, func(a, b *set) int { return cmp.Compare(a.Name, b.Name) }).policy
 }

@@ -37,20 +37,20 @@ type Options struct {
 	// Sets is the only source of causes and ways out.
 	Sets  *Sets
 	Nodes *Nodes
-	// Images gives an application's images by pod and container.
+	// Images returns an application's images by pod and container.
 	Images func(namespace, application string) map[string]map[string]string
 }
 
 // Console is the page and the views behind it. Safe for concurrent use.
 type Console struct {
 	o Options
-	// streams has a token for each open stream, and trying one for the trial that runs.
+	// streams has a token for each open stream, and trying has one for the trial that runs.
 	streams, trying chan struct{}
 }
 
-// New makes a console.
+// New creates a console.
 func New(o Options) *Console {
-	// What people try is never signed. Its tests do not run: a panic in a test would end the process.
+	// A bundle that people edit and try is never signed. Its tests do not run: a panic in a test would end the process.
 	o.Gate.Key, o.Gate.Untested = nil, true
 	return &Console{o: o, streams: make(chan struct{}, maxStreams), trying: make(chan struct{}, 1)}
 }
@@ -63,38 +63,41 @@ func (c *Console) Handler() http.Handler {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /", http.FileServerFS(page))
-	mux.HandleFunc("GET /api/events", c.stream)
+	mux.HandleFunc("GET /api/events", c.streamEvents)
 	mux.HandleFunc("GET /api/views/{view}", func(w http.ResponseWriter, r *http.Request) {
-		body, err := c.view(r.Context(), queryOf(r.PathValue("view"), r.URL.Query()))
-		reply(w, body, err)
+		body, err := c.viewFromAllReplicas(r.Context(), queryOf(r.PathValue("view"), r.URL.Query()))
+		writeResponse(w, body, err)
 	})
-	mux.HandleFunc("POST /api/try", c.try)
-	return guard(mux)
+	mux.HandleFunc("POST /api/try", c.handleTrial)
+	return checkHostAndOrigin(mux)
 }
 
-// refusal is an error with its HTTP status.
-type refusal struct {
+// httpError is an error with its HTTP status.
+type httpError struct {
 	status int
 	text   string
 }
 
-// Error gives the text.
-func (r *refusal) Error() string { return r.text }
+// Error returns the text.
+func (r *httpError) Error() string { return r.text }
 
-func refuse(status int, format string, args ...any) error {
-	return &refusal{status: status, text: fmt.Sprintf(format, args...)}
+func newHTTPError(status int, format string, args ...any) error {
+	return &httpError{status: status, text: fmt.Sprintf(format, args...)}
 }
 
-// reply writes the body as JSON, or the error as plain text.
-func reply(w http.ResponseWriter, body any, err error) {
+// writeResponse writes the body as JSON, or the error as plain text.
+func writeResponse(w http.ResponseWriter, body any, err error) {
 	var text []byte
 	if err == nil {
 		text, err = json.Marshal(body)
 	}
 	if err != nil {
-		refused := &refusal{status: http.StatusInternalServerError}
-		errors.As(err, &refused)
-		http.Error(w, err.Error(), refused.status)
+		status := http.StatusInternalServerError
+		var httpErr *httpError
+		if errors.As(err, &httpErr) {
+			status = httpErr.status
+		}
+		http.Error(w, err.Error(), status)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -91,7 +91,7 @@ func (s *served) try(t trial) outcome {
 func TestATrialHasTheEnginesLimitsAndSaysWhatIsWrong(t *testing.T) {
 	s := serve(t, servertest.Options{Files: bundletest.Files{"own.rego": "package apps.store\n"}})
 	s.stuck()
-	q := decoded[questionView](s, "GET", "/api/views/question?"+ledger, "")
+	q := decoded[trialStart](s, "GET", "/api/views/question?"+ledger, "")
 	rule := func(condition string) map[string]string {
 		return map[string]string{"own.rego": "package apps.store\n\ndefer contains {\"code\": \"own.x\", \"message\": \"x\"} if {\n" + condition + "\n}\n"}
 	}
@@ -129,7 +129,7 @@ defer contains {"code": "own.token", "message": "not yet"} if {
 		require.Equal(t, http.StatusOK, code, view)
 		require.NotContains(t, text, "hunter2", view)
 	}
-	q := decoded[questionView](s, "GET", "/api/views/question?"+ledger, "")
+	q := decoded[trialStart](s, "GET", "/api/views/question?"+ledger, "")
 	require.Equal(t, []string{"/raw/etcd/token"}, q.Omitted)
 	require.JSONEq(t, `{"raw": {"etcd": {"backup": "done"}}}`, q.Facts)
 	quoting := "package apps.store\n\ndeny contains {\"code\": \"own.x\", \"message\": json.marshal(data.facts)}\n"

@@ -10,11 +10,11 @@ import (
 	"assent.dev/assent/acm/internal/serving/server"
 )
 
-// maxDecisions are in a timeline.
+// maxDecisions is how many decisions a timeline lists.
 const maxDecisions = 200
 
-// entry is one line of the timeline. It stands for Count decisions in a row that said the same.
-type entry struct {
+// timelineEntry is one line of the timeline. It stands for Count decisions in a row with the same result.
+type timelineEntry struct {
 	// ID is that of the first decision, so it stays while the decision is repeated.
 	ID        string           `json:"id"`
 	Since     time.Time        `json:"since"`
@@ -27,39 +27,41 @@ type entry struct {
 	Verdict   decision.Verdict `json:"verdict"`
 	Forced    bool             `json:"forced"`
 	Reasons   []reason         `json:"reasons"`
-	// Triable: the question is kept.
+	// Triable is true if the policy's input is cached, so it can be tried.
 	Triable bool `json:"triable"`
 }
 
-func entryOf(d *decisioncache.Decision) entry {
-	return entry{
+func timelineEntryOf(d *decisioncache.Decision) timelineEntry {
+	return timelineEntry{
 		ID: d.FirstID, Since: d.Since, Time: d.Time, Count: d.Count, Pod: d.Pod, Operation: d.Operation, Type: d.Type, Stage: d.Stage,
 		Verdict: d.Verdict, Forced: d.Forced, Reasons: reasonsOf(d.Reasons), Triable: d.Question != nil,
 	}
 }
 
-// timeline lists the newest decisions. Without a pod it leaves out the steps that only wait for their turn, which would
+// timelineView lists the newest decisions. Without a pod it leaves out the steps that only wait for their turn, which would
 // bury all others in a large rollout.
-func (c *Console) timeline(_ context.Context, seen server.Seen, q query) any {
+func (c *Console) timelineView(_ context.Context, seen server.Seen, q query) any {
 	all := c.o.Server.Recent().Timeline(seen.Application, q.Pod)
 	out := struct {
-		Decisions []entry `json:"decisions"`
-		Kept      int     `json:"kept"`
-	}{Decisions: []entry{}, Kept: len(all)}
+		Decisions []timelineEntry `json:"decisions"`
+		Kept      int             `json:"kept"`
+	}{Decisions: []timelineEntry{}, Kept: len(all)}
 	for _, d := range all {
 		queued := len(d.Reasons) == 1 && d.Reasons[0].Code == decision.CodeCapFull
-		if len(out.Decisions) < maxDecisions && (q.Pod != "" || !queued) {
-			out.Decisions = append(out.Decisions, entryOf(d))
+		shown := q.Pod != "" || !queued
+		if shown && len(out.Decisions) < maxDecisions {
+			out.Decisions = append(out.Decisions, timelineEntryOf(d))
 		}
 	}
 	return out
 }
 
-// find gives the query's decision, or without one the newest that has its question; nil when there is none.
-func (c *Console) find(seen server.Seen, q query) *decisioncache.Decision {
+// findDecision returns the cached decision that the query names, or nil. If the query names none, it returns the newest one whose
+// input is cached.
+func (c *Console) findDecision(seen server.Seen, q query) *decisioncache.Decision {
 	all := c.o.Server.Recent().Timeline(seen.Application, q.Pod)
 	i := slices.IndexFunc(all, func(d *decisioncache.Decision) bool {
-		return d.FirstID == q.Decision || q.Decision == "" && d.Question != nil
+		return d.FirstID == q.Decision || (q.Decision == "" && d.Question != nil)
 	})
 	if i < 0 {
 		return nil
@@ -72,9 +74,9 @@ type need struct {
 	Subject string `json:"subject"`
 }
 
-// decision is one decision with its rules and facts.
-func (c *Console) decision(ctx context.Context, seen server.Seen, q query) any {
-	d := c.find(seen, q)
+// decisionView returns one decision with its rules and facts, or nil if it is not cached.
+func (c *Console) decisionView(ctx context.Context, seen server.Seen, q query) any {
+	d := c.findDecision(seen, q)
 	if d == nil {
 		return nil
 	}

@@ -12,45 +12,48 @@ import (
 )
 
 const (
-	// refresh is how often a stream looks for changes. Deciding never notifies the console, so no viewer can slow it.
-	refresh = time.Second
+	// refreshInterval is how often a stream looks for changes. Deciding never notifies the console, so no viewer can slow it.
+	refreshInterval = time.Second
 	// maxStreams is how many pages may be open, and maxViews how many views one of them may follow.
 	maxStreams = 16
 	maxViews   = 3
-	// writeTimeout frees the place of a page that does not read.
+	// writeTimeout frees the stream of a page that does not read.
 	writeTimeout = 30 * time.Second
 )
 
-// stream sends server-sent events. Each is a JSON object with the time, and with the views that have changed.
-// A view that cannot be made is {"error": text}.
-func (c *Console) stream(w http.ResponseWriter, r *http.Request) {
+// streamEvents sends server-sent events. Each is a JSON object with the time, and with the views that have changed.
+// A view that fails is {"error": text}.
+func (c *Console) streamEvents(w http.ResponseWriter, r *http.Request) {
 	queries, err := queriesOf(r)
 	if err != nil {
-		reply(w, nil, err)
+		writeResponse(w, nil, err)
 		return
 	}
 	select {
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()
 	default:
-		reply(w, nil, refuse(http.StatusTooManyRequests, "%d pages are open already; close one", maxStreams))
+		writeResponse(w, nil, newHTTPError(http.StatusTooManyRequests, "%d pages are open already; close one", maxStreams))
 		return
 	}
-	send := c.sender(w, r)
-	ticker := c.o.Clock.NewTicker(refresh)
+	send := c.newEventSender(w, r)
+	ticker := c.o.Clock.NewTicker(refreshInterval)
 	defer ticker.Stop()
 	sent := map[string]json.RawMessage{}
 	for {
 		event := map[string]any{"now": c.o.Clock.Now()}
 		for _, q := range queries {
-			switch body, err := c.view(r.Context(), q); {
+			body, err := c.viewFromAllReplicas(r.Context(), q)
+			switch {
 			case err != nil:
-				event[q.View], sent[q.View] = map[string]string{"error": err.Error()}, nil
+				event[q.View] = map[string]string{"error": err.Error()}
+				sent[q.View] = nil
 			case !bytes.Equal(body, sent[q.View]):
-				event[q.View], sent[q.View] = body, body
+				event[q.View] = body
+				sent[q.View] = body
 			}
 		}
-		if send(event) != nil {
+		if err := send(event); err != nil {
 			return
 		}
 		select {
@@ -61,15 +64,16 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// queriesOf returns a validated query for each parameter "view" of the request.
 func queriesOf(r *http.Request) ([]query, error) {
 	values := r.URL.Query()
 	if n := len(values["view"]); n == 0 || n > maxViews {
-		return nil, refuse(http.StatusBadRequest, "%d views are named; want 1 to %d, for example view=%s", n, maxViews, listView)
+		return nil, newHTTPError(http.StatusBadRequest, "%d views are named; want 1 to %d, for example view=%s", n, maxViews, listView)
 	}
 	var queries []query
 	for _, view := range values["view"] {
 		q := queryOf(view, values)
-		if err := q.check(); err != nil {
+		if err := q.validate(); err != nil {
 			return nil, err
 		}
 		queries = append(queries, q)
@@ -77,14 +81,18 @@ func queriesOf(r *http.Request) ([]query, error) {
 	return queries, nil
 }
 
-// sender begins the stream. It compresses where it may: a map of 10,000 pods passes through the API server's port-forward.
-func (c *Console) sender(w http.ResponseWriter, r *http.Request) func(event any) error {
+// newEventSender sets the stream's headers, and returns a function that sends one event. It uses gzip if the browser accepts it,
+// because a map of 10,000 pods passes through the API server's port-forward.
+func (c *Console) newEventSender(w http.ResponseWriter, r *http.Request) func(event any) error {
 	w.Header().Set("Content-Type", "text/event-stream")
-	out, flush, control := io.Writer(w), func() error { return nil }, http.NewResponseController(w)
+	var out io.Writer = w
+	flush := func() error { return nil }
+	control := http.NewResponseController(w)
 	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		w.Header().Set("Content-Encoding", "gzip")
 		packed := gzip.NewWriter(w)
-		out, flush = packed, packed.Flush
+		out = packed
+		flush = packed.Flush
 	}
 	return func(event any) error {
 		// encoding/json writes no line break, which would end the event's data.

@@ -25,7 +25,8 @@ type imageRow struct {
 	Count int      `json:"count"`
 }
 
-func (c *Console) images(seen server.Seen) (rows []imageRow) {
+// imageRows groups the application's pods by container, current image and next image.
+func (c *Console) imageRows(seen server.Seen) (rows []imageRow) {
 	var current map[string]map[string]string
 	if c.o.Images != nil {
 		current = c.o.Images(seen.Application.Namespace, seen.Application.Name)
@@ -50,11 +51,12 @@ func (c *Console) images(seen server.Seen) (rows []imageRow) {
 	for key, image := range byContainer {
 		pods[image] = append(pods[image], key[0])
 	}
-	for _, image := range slices.SortedFunc(maps.Keys(pods), func(a, b containerImage) int {
+	sorted := slices.SortedFunc(maps.Keys(pods), func(a, b containerImage) int {
 		return cmp.Or(cmp.Compare(a.Container, b.Container), cmp.Compare(a.Image, b.Image), cmp.Compare(a.Next, b.Next))
-	}) {
+	})
+	for _, image := range sorted {
 		names := pods[image]
-		slices.SortFunc(names, byNumber)
+		slices.SortFunc(names, compareNumbered)
 		rows = append(rows, imageRow{image, names[:min(len(names), namedPods)], len(names)})
 	}
 	return rows

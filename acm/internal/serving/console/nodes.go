@@ -23,11 +23,11 @@ type Nodes struct{ informer cache.SharedInformer }
 
 // nodeRow is a Node's turn, with the state of the answer to its mark.
 type nodeRow struct {
-	Name    string    `json:"name"`
-	State   string    `json:"state"`
-	Began   time.Time `json:"began"`
-	Behind  string    `json:"behind,omitempty"`
-	Holders []struct {
+	Name         string    `json:"name"`
+	State        string    `json:"state"`
+	Began        time.Time `json:"began"`
+	Behind       string    `json:"behind,omitempty"`
+	BlockingPods []struct {
 		Namespace string `json:"namespace"`
 		Pod       string `json:"pod"`
 		Code      string `json:"code"`
@@ -44,10 +44,10 @@ func NewNodes(client metadata.Interface) *Nodes {
 	return &Nodes{cache.NewSharedInformer(cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
 		ListWithContextFunc:  func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return all.List(ctx, o) },
 		WatchFuncWithContext: all.Watch,
-	}, paged{}), &metav1.PartialObjectMetadata{}, 0)}
+	}, pagedLists{}), &metav1.PartialObjectMetadata{}, 0)}
 }
 
-// Run watches until ctx ends. Without the right to, no node is shown.
+// Run watches until ctx ends. If the ACM may not watch Nodes, no node is shown.
 func (n *Nodes) Run(ctx context.Context) error {
 	if err := n.informer.SetTransform(trimNode); err != nil {
 		return fmt.Errorf("preparing the cache of Nodes: %w", err)
@@ -56,6 +56,7 @@ func (n *Nodes) Run(ctx context.Context) error {
 	return nil
 }
 
+// trimNode drops the large fields that the console does not read.
 func trimNode(o any) (any, error) {
 	if node, ok := o.(*metav1.PartialObjectMetadata); ok {
 		node.ManagedFields, node.Labels = nil, nil
@@ -63,23 +64,34 @@ func trimNode(o any) (any, error) {
 	return o, nil
 }
 
-// rows has the nodes that are held first, then the oldest.
-func (n *Nodes) rows() (rows []nodeRow) {
+// sortedRows returns a row for each Node that has a turn. Nodes that a pod blocks come first, then the oldest.
+func (n *Nodes) sortedRows() (rows []nodeRow) {
 	if n == nil {
 		return nil
 	}
 	for _, o := range n.informer.GetStore().List() {
 		node, err := meta.Accessor(o)
-		var row, answer nodeRow
-		if err != nil || json.Unmarshal([]byte(node.GetAnnotations()[v1alpha1.AnnotationTurn]), &row) != nil {
+		if err != nil {
+			continue
+		}
+		annotations := node.GetAnnotations()
+		var row, maintenance nodeRow
+		if err := json.Unmarshal([]byte(annotations[v1alpha1.AnnotationTurn]), &row); err != nil {
 			continue
 		}
 		row.Name = node.GetName()
-		row.Clear = json.Unmarshal([]byte(node.GetAnnotations()[v1alpha1.AnnotationMaintenanceStatus]), &answer) == nil && answer.State == "Clear"
+		err = json.Unmarshal([]byte(annotations[v1alpha1.AnnotationMaintenanceStatus]), &maintenance)
+		row.Clear = err == nil && maintenance.State == "Clear"
 		rows = append(rows, row)
 	}
+	rank := func(row nodeRow) int {
+		if len(row.BlockingPods) > 0 {
+			return 0
+		}
+		return 1
+	}
 	slices.SortFunc(rows, func(a, b nodeRow) int {
-		return cmp.Or(min(len(b.Holders), 1)-min(len(a.Holders), 1), a.Began.Compare(b.Began), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(rank(a)-rank(b), a.Began.Compare(b.Began), cmp.Compare(a.Name, b.Name))
 	})
 	return rows
 }

@@ -32,21 +32,22 @@ type pod struct {
 	row *facts.Pod
 }
 
-// pods is the map: zones, their nodes, and their pods.
-func (c *Console) pods(_ context.Context, seen server.Seen, _ query) any {
+// podsView returns the map of pods: zones, their nodes, and their pods.
+func (c *Console) podsView(_ context.Context, seen server.Seen, _ query) any {
 	zones := []*zone{}
 	if seen.Facts == nil {
 		return zones
 	}
-	open := map[string]string{}
-	for _, s := range slices.Backward(c.steps(seen)) {
-		open[s.Pod] = s.State
+	// The list is walked backward, so the pod's most important step wins.
+	stepStates := map[string]string{}
+	for _, s := range slices.Backward(c.openSteps(seen)) {
+		stepStates[s.Pod] = s.State
 	}
 	causes := causesOf(c.setsOf(seen.Application))
 	all := make([]pod, 0, seen.Facts.Pods().Len())
 	for name, row := range seen.Facts.Pods().All() {
 		member := cmp.Or(seen.Facts.Members().Get(name), &facts.Member{})
-		state := stateOf(row, member, open[name])
+		state := podState(row, member, stepStates[name])
 		if isStuck(causes, seen, name) {
 			state = stateStuck
 		}
@@ -54,17 +55,18 @@ func (c *Console) pods(_ context.Context, seen server.Seen, _ query) any {
 	}
 	slices.SortFunc(all, func(x, y pod) int {
 		a, b := x.row, y.row
-		return cmp.Or(cmp.Compare(a.Zone, b.Zone), byNumber(a.Node, b.Node), cmp.Compare(a.Set, b.Set), a.Index-b.Index, cmp.Compare(x.Name, y.Name))
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), compareNumbered(a.Node, b.Node), cmp.Compare(a.Set, b.Set), a.Index-b.Index, cmp.Compare(x.Name, y.Name))
 	})
 	var z *zone
 	var n *node
 	for _, p := range all {
 		if z == nil || z.Name != p.row.Zone {
-			z, n = &zone{Name: p.row.Zone}, nil
+			z = &zone{Name: p.row.Zone}
+			n = nil
 			zones = append(zones, z)
 		}
 		if n == nil || n.Name != p.row.Node {
-			n = &node{Name: p.row.Node, Note: noteOf(seen.Facts.Nodes().Get(p.row.Node))}
+			n = &node{Name: p.row.Node, Note: nodeNote(seen.Facts.Nodes().Get(p.row.Node))}
 			z.Nodes = append(z.Nodes, n)
 		}
 		n.Pods = append(n.Pods, p)
@@ -72,26 +74,27 @@ func (c *Console) pods(_ context.Context, seen server.Seen, _ query) any {
 	return zones
 }
 
-// byNumber puts worker-9 before worker-10.
-func byNumber(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) }
+// compareNumbered orders names by length and then alphabetically, which puts worker-9 before worker-10.
+func compareNumbered(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) }
 
-// stateUnhealthy is of a pod that is available to Kubernetes, but not to its application.
+// stateUnhealthy is the state of a pod that is available to Kubernetes, but whose member is not healthy.
 const stateUnhealthy = "unhealthy"
 
-// stateOf is the one word for a pod.
-func stateOf(p *facts.Pod, m *facts.Member, step string) string {
+// podState returns the state that the map shows for a pod. stepState is that of the pod's open step, or empty.
+func podState(p *facts.Pod, m *facts.Member, stepState string) string {
 	switch {
-	case step == stateRunning:
-		return step
+	case stepState == stateRunning:
+		return stepState
 	case !p.Available:
 		return "down"
 	case m.Healthy != nil && !*m.Healthy:
 		return stateUnhealthy
 	}
-	return cmp.Or(step, "up")
+	return cmp.Or(stepState, "up")
 }
 
-func noteOf(n *facts.Node) string {
+// nodeNote returns what is special about the node, or "".
+func nodeNote(n *facts.Node) string {
 	switch {
 	case n == nil:
 		return ""

@@ -38,7 +38,7 @@ type test struct {
 type file struct {
 	Name string `json:"name"`
 	Text string `json:"text"`
-	// TooLarge: Text is left out.
+	// TooLarge is true if Text is left out because of maxFileBytes.
 	TooLarge bool `json:"too_large,omitempty"`
 }
 
@@ -58,8 +58,8 @@ type disagreement struct {
 	Would string    `json:"would"`
 }
 
-// policy is the application's bundle with its tests, and its candidate.
-func (c *Console) policy(_ context.Context, seen server.Seen, _ query) any {
+// bundleView returns the application's bundle with its tests, and its candidate.
+func (c *Console) bundleView(_ context.Context, seen server.Seen, _ query) any {
 	loaded, status := c.o.Bundles.LastGood(c.o.Server.Resolve(seen.Application.Namespace, seen.Application.Policy))
 	out := policyView{
 		Name: seen.Application.Policy, Revision: status.Revision, Since: status.Since, Problems: textsOf(status.Problems), Warnings: textsOf(status.Warnings),
@@ -70,7 +70,9 @@ func (c *Console) policy(_ context.Context, seen server.Seen, _ query) any {
 	if loaded == nil {
 		return out
 	}
-	out.Folder, out.Coverage, out.Files = loaded.Content.Name, loaded.Tests.Coverage, filesOf(loaded.Content)
+	out.Folder = loaded.Content.Name
+	out.Coverage = loaded.Tests.Coverage
+	out.Files = filesOf(loaded.Content)
 	for _, t := range loaded.Results() {
 		out.Tests = append(out.Tests, test{Name: t.Name, File: t.File, Line: t.Line, Skipped: t.Skip})
 	}

@@ -31,9 +31,9 @@ test_%[2]s_%[3]x if {
 }
 `
 
-// testOf writes a Rego test that wants this decision for this question. What people wrote gets into it only as JSON, which
-// is Rego too; the gate has checked the policy's name, and decision.Combine the codes.
-func testOf(policy string, q *decision.Question, facts map[string]json.RawMessage, d *decisionlog.Decision) string {
+// regoTestOf returns a Rego test that expects this decision for this input. User input gets into it only as JSON, which is valid Rego.
+// The load gate has checked the policy's name, and decision.Combine the codes.
+func regoTestOf(policy string, q *decision.Question, facts map[string]json.RawMessage, d *decisionlog.Decision) string {
 	var codes []string
 	for _, r := range d.Reasons {
 		codes = append(codes, strconv.Quote(r.Code))
@@ -43,8 +43,9 @@ func testOf(policy string, q *decision.Question, facts map[string]json.RawMessag
 	if len(codes) > 0 {
 		want = "{" + strings.Join(slices.Compact(codes), ", ") + "}"
 	}
-	input, known := inputText(q, "\t"), indented(facts, "\t")
+	input := inputText(q, "\t")
+	factsText := indentJSON(facts, "\t")
 	// Two tests of one package need two names.
-	digest := sha256.Sum256([]byte(input + known))
-	return fmt.Sprintf(testTemplate, policy, d.Verdict, digest[:3], input, known, want)
+	digest := sha256.Sum256([]byte(input + factsText))
+	return fmt.Sprintf(testTemplate, policy, d.Verdict, digest[:3], input, factsText, want)
 }

@@ -23,7 +23,7 @@ const (
 	fullMethod = "/" + service + "/" + method
 )
 
-// Register lets the other replicas ask this one for its views.
+// Register adds the gRPC service by which the other replicas get the views of this one.
 func (c *Console) Register(g grpc.ServiceRegistrar) {
 	handle := func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
 		in := &wrapperspb.BytesValue{}
@@ -38,15 +38,16 @@ func (c *Console) Register(g grpc.ServiceRegistrar) {
 	g.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{{MethodName: method, Handler: handle}}}, c)
 }
 
-func (c *Console) answerReplica(ctx context.Context, asked []byte) (*wrapperspb.BytesValue, error) {
+// answerReplica returns this replica's view for another replica's query.
+func (c *Console) answerReplica(ctx context.Context, queryJSON []byte) (*wrapperspb.BytesValue, error) {
 	if err := c.o.Server.AdmitReplica(ctx); err != nil {
 		return nil, err
 	}
 	var q query
-	if err := json.Unmarshal(asked, &q); err != nil {
+	if err := json.Unmarshal(queryJSON, &q); err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "reading the query: %v", err)
 	}
-	a, err := c.own(ctx, q)
+	a, err := c.localView(ctx, q)
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
@@ -54,20 +55,20 @@ func (c *Console) answerReplica(ctx context.Context, asked []byte) (*wrapperspb.
 	return wrapperspb.Bytes(text), err
 }
 
-// askReplicas gives the other replicas' answers, and a warning for each replica that gave none.
-func (c *Console) askReplicas(ctx context.Context, q query) (answers []answer, warnings []string) {
+// askReplicas returns the other replicas' answers, and a warning for each replica that gave none.
+func (c *Console) askReplicas(ctx context.Context, q query) (answers []replicaAnswer, warnings []string) {
 	type result struct {
-		answer
+		replicaAnswer
 		err error
 	}
 	results := peers.Ask(ctx, c.o.Peers, func(ctx context.Context, peer *grpc.ClientConn) (r result, _ error) {
-		r.answer, r.err = askReplica(ctx, peer, q)
+		r.replicaAnswer, r.err = askReplica(ctx, peer, q)
 		return r, nil // peers.Ask would name a failure in a gRPC trailer, which a browser does not get
 	})
 	for peer, r := range results {
 		switch {
 		case r.err == nil:
-			answers = append(answers, r.answer)
+			answers = append(answers, r.replicaAnswer)
 		case status.Code(r.err) == codes.Unimplemented:
 			warnings = append(warnings, fmt.Sprintf("replica %s is left out: it runs without --console", path.Base(peer.Target())))
 		default:
@@ -78,13 +79,13 @@ func (c *Console) askReplicas(ctx context.Context, q query) (answers []answer, w
 	return answers, warnings
 }
 
-func askReplica(ctx context.Context, peer *grpc.ClientConn, q query) (a answer, err error) {
-	asked, err := json.Marshal(q)
+func askReplica(ctx context.Context, peer *grpc.ClientConn, q query) (a replicaAnswer, err error) {
+	queryJSON, err := json.Marshal(q)
 	if err != nil {
 		return a, err
 	}
 	out := &wrapperspb.BytesValue{}
-	if err := peer.Invoke(ctx, fullMethod, wrapperspb.Bytes(asked), out); err != nil {
+	if err := peer.Invoke(ctx, fullMethod, wrapperspb.Bytes(queryJSON), out); err != nil {
 		return a, err
 	}
 	err = json.Unmarshal(out.GetValue(), &a)

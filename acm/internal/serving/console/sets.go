@@ -36,15 +36,16 @@ type set struct {
 	stalled             bool
 }
 
-// paged has client-go list in pages: a proxy may hold a streamed list back.
-type paged struct{}
+// pagedLists makes client-go list in pages, because a proxy may buffer a streamed list.
+type pagedLists struct{}
 
-// IsWatchListSemanticsUnSupported is what client-go asks.
-func (paged) IsWatchListSemanticsUnSupported() bool { return true }
+// IsWatchListSemanticsUnSupported turns off client-go's streamed lists.
+func (pagedLists) IsWatchListSemanticsUnSupported() bool { return true }
 
 // NewSets creates an empty cache, which Run fills.
 func NewSets(client dynamic.Interface) *Sets {
-	s, all := &Sets{}, client.Resource(v1alpha1.GroupVersion.WithResource("listatefulsets"))
+	s := &Sets{}
+	all := client.Resource(v1alpha1.GroupVersion.WithResource("listatefulsets"))
 	s.informer = cache.NewSharedInformer(cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return all.List(ctx, o) },
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
@@ -56,7 +57,7 @@ func NewSets(client dynamic.Interface) *Sets {
 			s.failure.Store(nil)
 			return w, nil
 		},
-	}, paged{}), &unstructured.Unstructured{}, 0)
+	}, pagedLists{}), &unstructured.Unstructured{}, 0)
 	return s
 }
 
@@ -70,7 +71,8 @@ func (s *Sets) Run(ctx context.Context) error {
 	return nil
 }
 
-// trimSet treats a status that cannot be decoded as empty: an error here would hide all sets.
+// trimSet reduces a LiStatefulSet to a set. It treats a status that cannot be decoded as empty, because an error here would hide all
+// sets.
 func trimSet(o any) (any, error) {
 	u, ok := o.(*unstructured.Unstructured)
 	if !ok {
@@ -93,19 +95,20 @@ func trimSet(o any) (any, error) {
 	}, nil
 }
 
-// notes says why no causes are shown. It is empty when the cache is current.
-func (s *Sets) notes() []string {
+// failureNotes returns why no causes are shown. It returns nil while the cache is current.
+func (s *Sets) failureNotes() []string {
 	if s == nil {
 		return nil
 	}
-	const begin = "The console cannot show what is stuck: "
-	switch err := s.failure.Load(); {
+	const prefix = "The console cannot show what is stuck: "
+	err := s.failure.Load()
+	switch {
 	case err != nil && apierrors.IsForbidden(*err):
-		return []string{begin + "the ACM may not list and watch LiStatefulSets. Update the ClusterRole assent-acm."}
+		return []string{prefix + "the ACM may not list and watch LiStatefulSets. Update the ClusterRole assent-acm."}
 	case err != nil:
-		return []string{begin + (*err).Error()}
+		return []string{prefix + (*err).Error()}
 	case !s.informer.HasSynced():
-		return []string{begin + "the LiStatefulSets are not listed yet."}
+		return []string{prefix + "the LiStatefulSets are not listed yet."}
 	}
 	return nil
 }
@@ -113,7 +116,7 @@ func (s *Sets) notes() []string {
 // byApplication groups the sets. It is empty while the watch fails, because an outdated way out may do harm.
 // The key has no cluster: as for pods, an ACM reads one cluster, whatever name the operator gives it.
 func (s *Sets) byApplication() map[cache.ObjectName][]*set {
-	if s == nil || len(s.notes()) > 0 {
+	if s == nil || len(s.failureNotes()) > 0 {
 		return nil
 	}
 	all := map[cache.ObjectName][]*set{}

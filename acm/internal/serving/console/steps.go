@@ -36,7 +36,7 @@ type reason struct {
 	Message string `json:"message"`
 }
 
-// reasonsOf puts a full cap last: it only says that other pods come first.
+// reasonsOf converts reasons for the page. It puts cap.full last, because that only says that other pods come first.
 func reasonsOf(all []decision.Reason) []reason {
 	var out, caps []reason
 	for _, r := range all {
@@ -49,8 +49,8 @@ func reasonsOf(all []decision.Reason) []reason {
 	return append(out, caps...)
 }
 
-// steps lists the open steps: denied, running, waiting for a reason of their own, and last those that wait for their turn.
-func (c *Console) steps(seen server.Seen) []step {
+// openSteps returns the steps of the operator's last request, sorted by sortRank.
+func (c *Console) openSteps(seen server.Seen) []step {
 	if seen.State == nil {
 		return nil
 	}
@@ -58,30 +58,48 @@ func (c *Console) steps(seen server.Seen) []step {
 	for n := range steps {
 		i := &seen.State.Instances[n]
 		s := step{Pod: i.Pod, Operation: i.Operation, Type: i.Type, Stage: i.Stage, State: stateWaiting, Since: i.WaitingSince, index: i.Index}
+		var verdict decision.Verdict
+		if i.State == decision.Denied {
+			verdict = decision.Deny
+		}
 		// The answer to a request is newer than the states in that request.
-		verdict := map[decision.InstanceState]decision.Verdict{decision.Denied: decision.Deny}[i.State]
-		if d := c.o.Server.Recent().Newest(seen.Application, i.Pod, i.Operation); d != nil && d.Stage == i.Stage {
-			s.Decision, s.Reasons, verdict = d.FirstID, reasonsOf(d.Reasons), d.Verdict
+		d := c.o.Server.Recent().Newest(seen.Application, i.Pod, i.Operation)
+		if d != nil && d.Stage == i.Stage {
+			s.Decision = d.FirstID
+			s.Reasons = reasonsOf(d.Reasons)
+			verdict = d.Verdict
 		}
 		switch {
 		case i.State == decision.Holds: // in flight, but nothing moves until a person opens the node
-			s.Since, s.Reasons = i.StateSince, []reason{{string(i.State), i.Pod + " stays down until its node is open again"}}
+			s.Since = i.StateSince
+			s.Reasons = []reason{{string(i.State), i.Pod + " stays down until its node is open again"}}
 		case i.State.InFlight():
-			s.State, s.Since = stateRunning, i.StateSince
+			s.State = stateRunning
+			s.Since = i.StateSince
 		case verdict == decision.Approve:
-			s.State, s.Since = stateRunning, seen.LastRequest
+			s.State = stateRunning
+			s.Since = seen.LastRequest
 		case verdict == decision.Deny:
 			s.State = stateDenied
 		}
 		steps[n] = s
 	}
 	slices.SortFunc(steps, func(a, b step) int {
-		return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.Operation, b.Operation), a.index-b.index, cmp.Compare(a.Pod, b.Pod))
+		return cmp.Or(a.sortRank()-b.sortRank(), cmp.Compare(a.Operation, b.Operation), a.index-b.index, cmp.Compare(a.Pod, b.Pod))
 	})
 	return steps
 }
 
-func (s *step) rank() int {
-	own := len(s.Reasons) > 0 && s.Reasons[0].Code != decision.CodeCapFull
-	return slices.Index([]bool{s.State == stateDenied, s.State == stateRunning, own, true}, true)
+// sortRank orders steps: denied, running, waiting for a reason of their own, and last those that wait for their turn.
+func (s *step) sortRank() int {
+	hasOwnReason := len(s.Reasons) > 0 && s.Reasons[0].Code != decision.CodeCapFull
+	switch {
+	case s.State == stateDenied:
+		return 0
+	case s.State == stateRunning:
+		return 1
+	case hasOwnReason:
+		return 2
+	}
+	return 3
 }

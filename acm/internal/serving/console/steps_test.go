@@ -13,7 +13,7 @@ import (
 func TestAPodThatStaysDownForItsNodeWaitsAndIsNotUnderWay(t *testing.T) {
 	c := serve(t, servertest.Options{}).console
 	for state, want := range map[decision.InstanceState]string{decision.Holds: stateWaiting, decision.Verifying: stateRunning} {
-		steps := c.steps(server.Seen{State: &decision.State{Instances: []decision.Instance{{State: state}}}})
+		steps := c.openSteps(server.Seen{State: &decision.State{Instances: []decision.Instance{{State: state}}}})
 		require.Equal(t, want, steps[0].State, state)
 	}
 }

@@ -24,11 +24,11 @@ import (
 const (
 	// maxTrialBytes bounds all that one trial sends.
 	maxTrialBytes = 1 << 20
-	// trialTimeout bounds waiting for the turn and loading. The evaluation has the engine's own budget.
+	// trialTimeout limits the wait for an earlier trial, and the loading of the bundle. The evaluation has the engine's own CPU limit.
 	trialTimeout = time.Minute
 )
 
-// trial is a question to a policy, both edited.
+// trial is a policy with an input and facts, all as edited on the page.
 type trial struct {
 	Policy string `json:"policy"`
 	// Files are the edited files of the bundle, by name.
@@ -43,7 +43,7 @@ const (
 	factsName = "data.facts"
 )
 
-// outcome has either problems or all the rest.
+// outcome is the result of a trial. It has either Problems or all other fields.
 type outcome struct {
 	Problems    []problem           `json:"problems,omitempty"`
 	Verdict     decision.Verdict    `json:"verdict,omitempty"`
@@ -59,59 +59,62 @@ type problem struct {
 	Message string `json:"message"`
 }
 
-// try runs one trial at a time: the other processors belong to the real decisions.
-func (c *Console) try(w http.ResponseWriter, r *http.Request) {
+// handleTrial serves POST /api/try. Only one trial runs at a time, which leaves the other CPUs to real decisions.
+func (c *Console) handleTrial(w http.ResponseWriter, r *http.Request) {
 	t, err := readTrial(http.MaxBytesReader(w, r.Body, maxTrialBytes))
 	if err != nil {
-		reply(w, nil, err)
+		writeResponse(w, nil, err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), trialTimeout)
 	defer cancel()
 	if !await.Token(ctx, c.trying) {
-		reply(w, nil, refuse(http.StatusTooManyRequests, "Another trial is still running. Try again."))
+		writeResponse(w, nil, newHTTPError(http.StatusTooManyRequests, "Another trial is still running. Try again."))
 		return
 	}
-	out, err := c.run(ctx, t)
+	out, err := c.runTrial(ctx, t)
 	<-c.trying
-	if problems := (bundle.Problems{}); errors.As(err, &problems) {
+	var problems bundle.Problems
+	if errors.As(err, &problems) {
 		for _, p := range problems {
 			out.Problems = append(out.Problems, problem{p.File, p.Line, p.Message})
 		}
 		err = nil
 	}
-	reply(w, out, err)
+	writeResponse(w, out, err)
 }
 
 func readTrial(body io.Reader) (t trial, err error) {
 	strict := json.NewDecoder(body)
 	strict.DisallowUnknownFields()
 	err = strict.Decode(&t)
-	if tooLarge := (&http.MaxBytesError{}); errors.As(err, &tooLarge) {
-		return t, refuse(http.StatusRequestEntityTooLarge, "The files, input and facts are larger than %d KiB together.", maxTrialBytes>>10)
+	var tooLarge *http.MaxBytesError
+	if errors.As(err, &tooLarge) {
+		return t, newHTTPError(http.StatusRequestEntityTooLarge, "The files, input and facts are larger than %d KiB together.", maxTrialBytes>>10)
 	}
 	if err != nil {
-		return t, refuse(http.StatusBadRequest, "reading the trial: %v; want JSON with policy, files, input and facts", err)
+		return t, newHTTPError(http.StatusBadRequest, "reading the trial: %v; want JSON with policy, files, input and facts", err)
 	}
 	for name, text := range t.Files {
 		if len(text) > maxFileBytes {
-			return t, refuse(http.StatusRequestEntityTooLarge, "%s is larger than %d KiB.", name, maxFileBytes>>10)
+			return t, newHTTPError(http.StatusRequestEntityTooLarge, "%s is larger than %d KiB.", name, maxFileBytes>>10)
 		}
 	}
 	return t, nil
 }
 
-// run answers with the policy alone. What the ACM adds, such as caps and the age of facts, is left out.
-func (c *Console) run(ctx context.Context, t trial) (out outcome, err error) {
+// runTrial evaluates the trial with the policy alone. It leaves out what the ACM adds, such as caps and the age of facts.
+func (c *Console) runTrial(ctx context.Context, t trial) (out outcome, err error) {
 	defer recovery.Catch(func(p *recovery.Panic) {
-		out, err = outcome{}, bundle.Problems{{Message: fmt.Sprintf("the engine cannot take this policy or input: %v", p.Value)}}
+		out = outcome{}
+		err = bundle.Problems{{Message: fmt.Sprintf("the engine cannot take this policy or input: %v", p.Value)}}
 	})
 	var q decision.Question
 	var facts map[string]json.RawMessage
-	if err := decode(inputName, t.Input, &q); err != nil {
+	if err := decodeStrict(inputName, t.Input, &q); err != nil {
 		return out, err
 	}
-	if err := decode(factsName, t.Facts, &facts); err != nil {
+	if err := decodeStrict(factsName, t.Facts, &facts); err != nil {
 		return out, err
 	}
 	for name, set := range q.Application.Sets {
@@ -119,23 +122,23 @@ func (c *Console) run(ctx context.Context, t trial) (out outcome, err error) {
 			return out, bundle.Problems{{File: inputName, Message: fmt.Sprintf("application.sets.%s is null; leave it out", name)}}
 		}
 	}
-	policy, err := c.edited(ctx, t)
+	policy, err := c.loadEditedPolicy(ctx, t)
 	if err != nil {
 		return out, err
 	}
-	// Both the evaluation and the test get the question as the ACM would complete it.
+	// Both the evaluation and the test get the input as the ACM would complete it.
 	q.Take(policy.Options(q.OptionsKey()))
 	replay, err := explain.Trace(ctx, policy, &decisionlog.Record{Question: &q, Facts: []decisionlog.Fact{{Value: json.RawMessage(t.Facts)}}})
 	if err != nil {
 		return out, err
 	}
-	out = outcome{Verdict: replay.Decision.Verdict, Explanation: replay.Explanation(), Test: testOf(t.Policy, &q, facts, &replay.Decision)}
-	out.Silent = silent(replay, slices.Concat(out.Explanation.Reasons, out.Explanation.Warnings))
+	out = outcome{Verdict: replay.Decision.Verdict, Explanation: replay.Explanation(), Test: regoTestOf(t.Policy, &q, facts, &replay.Decision)}
+	out.Silent = passedChecks(replay, slices.Concat(out.Explanation.Reasons, out.Explanation.Warnings))
 	return out, nil
 }
 
-// decode reads one JSON object, and refuses unknown fields: a misspelled one would change nothing, and nobody would see why.
-func decode(name, text string, into any) error {
+// decodeStrict reads one JSON object, and refuses unknown fields: a misspelled one would change nothing, and nobody would see why.
+func decodeStrict(name, text string, into any) error {
 	strict := json.NewDecoder(strings.NewReader(text))
 	strict.DisallowUnknownFields()
 	// Unmarshal also refuses what follows the object, which a Decoder leaves unread.
@@ -152,21 +155,23 @@ func decode(name, text string, into any) error {
 	return nil
 }
 
-// edited takes the edited bundle through the load gate, so it has the same capabilities and limits as one in force.
-func (c *Console) edited(ctx context.Context, t trial) (*engine.Policy, error) {
+// loadEditedPolicy applies the trial's edits to the bundle in force, and loads the result through the load gate. So it has the same
+// capabilities and limits as a bundle in force.
+func (c *Console) loadEditedPolicy(ctx context.Context, t trial) (*engine.Policy, error) {
 	loaded, _ := c.o.Bundles.LastGood(t.Policy)
 	if loaded == nil {
-		return nil, refuse(http.StatusNotFound, "No bundle %q is in force.", t.Policy)
+		return nil, newHTTPError(http.StatusNotFound, "No bundle %q is in force.", t.Policy)
 	}
 	if loaded.Bundle.Compiler == nil {
-		return nil, refuse(http.StatusConflict, "The Rego of Policy %s runs only in a sandbox. Try it with: acm eval --bundle policy.yaml", t.Policy)
+		return nil, newHTTPError(http.StatusConflict, "The Rego of Policy %s runs only in a sandbox. Try it with: acm eval --bundle policy.yaml", t.Policy)
 	}
 	if len(t.Files) > 0 {
 		content, err := loaded.Content.Edited(t.Files)
 		if err != nil {
 			return nil, err
 		}
-		if loaded, _, err = c.o.Gate.Load(ctx, content); err != nil {
+		loaded, _, err = c.o.Gate.Load(ctx, content)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -177,8 +182,8 @@ func (c *Console) edited(ctx context.Context, t trial) (*engine.Policy, error) {
 	return policy, nil
 }
 
-// silent names what gave none of the reasons. The codes of a check begin with its name.
-func silent(replay *explain.Replay, given []explain.Reason) []string {
+// passedChecks returns the names of the checks and rules that gave none of the reasons. The codes of a check begin with its name.
+func passedChecks(replay *explain.Replay, given []explain.Reason) []string {
 	var names []string
 	for _, check := range slices.Sorted(maps.Keys(replay.Checks())) {
 		if !slices.ContainsFunc(given, func(r explain.Reason) bool { return strings.HasPrefix(r.Code, check+".") }) {

@@ -31,39 +31,39 @@ func queryOf(view string, v url.Values) query {
 // listView is the view of all applications. Every other view is about one.
 const listView = "applications"
 
-// views make what the page shows of one application. A view is nil when this replica does not have it.
+// views build what the page shows of one application. Each returns nil if this replica does not have the view.
 var views = map[string]func(*Console, context.Context, server.Seen, query) any{
-	"application": (*Console).application,
-	"pods":        (*Console).pods,
-	"timeline":    (*Console).timeline,
-	"decision":    (*Console).decision,
-	"question":    (*Console).question,
-	"policy":      (*Console).policy,
+	"application": (*Console).applicationView,
+	"pods":        (*Console).podsView,
+	"timeline":    (*Console).timelineView,
+	"decision":    (*Console).decisionView,
+	"question":    (*Console).inputView,
+	"policy":      (*Console).bundleView,
 }
 
-func (q query) check() error {
+func (q query) validate() error {
 	if q.View != listView && views[q.View] == nil {
-		return refuse(http.StatusBadRequest, "there is no view %q", q.View)
+		return newHTTPError(http.StatusBadRequest, "there is no view %q", q.View)
 	}
 	return nil
 }
 
-// answer is one replica's view.
-type answer struct {
+// replicaAnswer is one replica's view.
+type replicaAnswer struct {
 	// Asked is when an operator last asked that replica about the application.
 	Asked time.Time `json:"asked"`
 	// Body is empty when the replica does not have the view.
 	Body json.RawMessage `json:"body,omitempty"`
 }
 
-// own is this replica's view.
-func (c *Console) own(ctx context.Context, q query) (a answer, err error) {
-	if err := q.check(); err != nil {
+// localView builds the view from this replica's data alone.
+func (c *Console) localView(ctx context.Context, q query) (a replicaAnswer, err error) {
+	if err := q.validate(); err != nil {
 		return a, err
 	}
 	all := c.o.Server.Seen()
 	if q.View == listView {
-		a.Body, err = json.Marshal(c.summaries(all))
+		a.Body, err = json.Marshal(c.summarizeAll(all))
 		return a, err
 	}
 	i := slices.IndexFunc(all, func(s server.Seen) bool {
@@ -83,22 +83,26 @@ func (c *Console) own(ctx context.Context, q query) (a answer, err error) {
 	return a, err
 }
 
-// view asks all replicas. The one with the operator's newest request counts, as for a preview.
-func (c *Console) view(ctx context.Context, q query) (json.RawMessage, error) {
-	best, err := c.own(ctx, q)
+// viewFromAllReplicas returns the view of the replica with the operator's newest request, as a preview does. The list of applications
+// is merged from all replicas.
+func (c *Console) viewFromAllReplicas(ctx context.Context, q query) (json.RawMessage, error) {
+	best, err := c.localView(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	others, warnings := c.askReplicas(ctx, q)
 	if q.View == listView {
-		return c.merged(append(others, best), warnings)
+		return c.mergeApplicationLists(append(others, best), warnings)
 	}
 	for _, a := range others {
-		if a.Body != nil && (best.Body == nil || a.Asked.After(best.Asked)) {
+		isNewer := best.Body == nil || a.Asked.After(best.Asked)
+		if a.Body != nil && isNewer {
 			best = a
 		}
 	}
-	if sets := c.setsOf(q.Application); best.Body == nil && len(sets) > 0 {
+	// If no replica knows the application, the statuses of its sets may still have a cause to show.
+	sets := c.setsOf(q.Application)
+	if best.Body == nil && len(sets) > 0 {
 		unasked := server.Seen{Application: q.Application}
 		unasked.Application.Policy = policyOf(sets)
 		if body := views[q.View](c, ctx, unasked, q); body != nil {
@@ -109,11 +113,11 @@ func (c *Console) view(ctx context.Context, q query) (json.RawMessage, error) {
 	case best.Body != nil:
 		return best.Body, nil
 	case len(warnings) > 0:
-		return nil, refuse(http.StatusNotFound, "This replica does not have it, and %s", warnings[0])
+		return nil, newHTTPError(http.StatusNotFound, "This replica does not have it, and %s", warnings[0])
 	case q.View == "question":
-		return nil, refuse(http.StatusNotFound, "No such input is kept. Inputs come when a step waits for the policy.")
+		return nil, newHTTPError(http.StatusNotFound, "No such input is kept. Inputs come when a step waits for the policy.")
 	case q.View == "decision":
-		return nil, refuse(http.StatusNotFound, "This decision is no longer kept. The decision log has it.")
+		return nil, newHTTPError(http.StatusNotFound, "This decision is no longer kept. The decision log has it.")
 	}
-	return nil, refuse(http.StatusNotFound, "No operator has asked about %s/%s.", q.Application.Namespace, q.Application.Name)
+	return nil, newHTTPError(http.StatusNotFound, "No operator has asked about %s/%s.", q.Application.Namespace, q.Application.Name)
 }

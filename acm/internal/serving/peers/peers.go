@@ -47,16 +47,16 @@ type Options struct {
 // Set holds a connection to each peer. Safe for concurrent use. A nil Set has no peers.
 type Set struct {
 	o     Options
-	names []*name
-	// seldom keeps a peer that is away from filling the log.
-	seldom rate.Sometimes
+	names []*peerName
+	// logLimit keeps an unreachable peer from filling the log.
+	logLimit rate.Sometimes
 
-	mu  sync.Mutex
-	now round
+	mu      sync.Mutex
+	current round
 }
 
-// name is one of Options.Names, with the addresses of its last successful look-up.
-type name struct {
+// peerName is one of Options.Names, with the addresses of its last successful look-up.
+type peerName struct {
 	text, host string
 	port       uint16
 	addresses  []netip.Addr
@@ -67,20 +67,20 @@ type round struct {
 	conns map[netip.AddrPort]*grpc.ClientConn
 	// failure says which names could not be looked up.
 	failure error
-	// over is closed when the next round begins.
-	over chan struct{}
+	// ended is closed when the next round begins.
+	ended chan struct{}
 }
 
-// New checks the names. The set is empty until Run has looked them up.
+// New creates a set, and checks the names. The set is empty until Run has looked them up.
 func New(o Options) (*Set, error) {
-	s := &Set{o: o, seldom: rate.Sometimes{First: 3, Interval: time.Minute}, now: round{over: make(chan struct{})}}
+	s := &Set{o: o, logLimit: rate.Sometimes{First: 3, Interval: time.Minute}, current: round{ended: make(chan struct{})}}
 	for _, text := range o.Names {
-		host, port, badAddress := net.SplitHostPort(text)
-		number, badPort := strconv.ParseUint(port, 10, 16)
-		if badAddress != nil || badPort != nil || host == "" || number == 0 {
+		host, port, addressErr := net.SplitHostPort(text)
+		number, portErr := strconv.ParseUint(port, 10, 16)
+		if addressErr != nil || portErr != nil || host == "" || number == 0 {
 			return nil, fmt.Errorf("%q is not HOST:PORT; want for example assent-acm.assent-system.svc:50051", text)
 		}
-		s.names = append(s.names, &name{text: text, host: host, port: uint16(number)})
+		s.names = append(s.names, &peerName{text: text, host: host, port: uint16(number)})
 	}
 	return s, nil
 }
@@ -96,9 +96,9 @@ func (s *Set) Run(ctx context.Context, self net.Addr) error {
 	}
 	ticker := s.o.Clock.NewTicker(Interval)
 	defer ticker.Stop()
-	defer s.begin(round{})
+	defer s.beginRound(round{})
 	for {
-		s.begin(s.lookUp(ctx, own))
+		s.beginRound(s.resolvePeers(ctx, own))
 		select {
 		case <-ctx.Done():
 			return nil
@@ -107,7 +107,7 @@ func (s *Set) Run(ctx context.Context, self net.Addr) error {
 	}
 }
 
-// addressesOf lists the addresses that reach a listener.
+// addressesOf returns the addresses that reach a listener: its own, or those of all interfaces if it listens on all.
 func addressesOf(listener net.Addr) ([]netip.AddrPort, error) {
 	at, err := netip.ParseAddrPort(listener.String())
 	if err != nil || !at.Addr().IsUnspecified() {
@@ -123,15 +123,17 @@ func addressesOf(listener net.Addr) ([]netip.AddrPort, error) {
 	return all, err
 }
 
-// lookUp makes the next round. It keeps the connections to addresses that are still there.
-func (s *Set) lookUp(ctx context.Context, own []netip.AddrPort) round {
+// resolvePeers looks up all names and returns the next round. It keeps the connections to addresses that are still there. If a look-up
+// fails, the name keeps its last addresses.
+func (s *Set) resolvePeers(ctx context.Context, own []netip.AddrPort) round {
 	ctx, cancel := context.WithTimeout(ctx, s.o.Timeout)
 	defer cancel()
 	var failure error
 	wanted := map[netip.AddrPort]string{}
 	for _, n := range s.names {
 		found, err := s.o.Lookup(ctx, "ip", n.host)
-		if failure = errors.Join(failure, err); err == nil {
+		failure = errors.Join(failure, err)
+		if err == nil {
 			n.addresses = found
 		}
 		for _, address := range n.addresses {
@@ -139,32 +141,34 @@ func (s *Set) lookUp(ctx context.Context, own []netip.AddrPort) round {
 		}
 	}
 	maps.DeleteFunc(wanted, func(at netip.AddrPort, _ string) bool { return slices.Contains(own, at) })
-	before, conns := s.current().conns, map[netip.AddrPort]*grpc.ClientConn{}
-	for at, authority := range wanted {
+	before := s.currentRound().conns
+	conns := map[netip.AddrPort]*grpc.ClientConn{}
+	for at, serverName := range wanted {
 		if before[at] != nil {
 			conns[at] = before[at]
 			continue
 		}
 		conn, err := grpc.NewClient("passthrough:///"+at.String(), append(transport.DialOptions(),
-			grpc.WithTransportCredentials(s.o.Credentials), grpc.WithAuthority(authority), grpc.WithNoProxy())...)
-		if failure = errors.Join(failure, err); err == nil {
+			grpc.WithTransportCredentials(s.o.Credentials), grpc.WithAuthority(serverName), grpc.WithNoProxy())...)
+		failure = errors.Join(failure, err)
+		if err == nil {
 			conns[at] = conn
 		}
 	}
 	return round{conns: conns, failure: failure}
 }
 
-// begin ends the current round, and closes the connections that the next round lacks.
-func (s *Set) begin(next round) {
+// beginRound ends the current round, and closes the connections that the next round lacks.
+func (s *Set) beginRound(next round) {
 	if next.failure != nil {
-		s.log(next.failure)
+		s.logLeftOut(next.failure)
 	}
-	next.over = make(chan struct{})
+	next.ended = make(chan struct{})
 	s.mu.Lock()
-	last := s.now
-	s.now = next
+	last := s.current
+	s.current = next
 	s.mu.Unlock()
-	close(last.over)
+	close(last.ended)
 	for at, conn := range last.conns {
 		if next.conns[at] == nil {
 			_ = conn.Close()
@@ -172,12 +176,13 @@ func (s *Set) begin(next round) {
 	}
 }
 
-func (s *Set) current() round {
+func (s *Set) currentRound() round {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now
+	return s.current
 }
 
-func (s *Set) log(err error) {
-	s.seldom.Do(func() { s.o.Log.Info("previews, lists and streams may leave out a replica", "reason", err.Error()) })
+// logLeftOut logs, at a limited rate, why a replica may be left out.
+func (s *Set) logLeftOut(err error) {
+	s.logLimit.Do(func() { s.o.Log.Info("previews, lists and streams may leave out a replica", "reason", err.Error()) })
 }

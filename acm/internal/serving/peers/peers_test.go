@@ -31,7 +31,7 @@ func setBehind(t *testing.T) (s *Set, lookUp func(addresses ...string)) {
 		},
 	})
 	require.NoError(t, err)
-	t.Cleanup(func() { s.begin(round{}) })
+	t.Cleanup(func() { s.beginRound(round{}) })
 	own, err := addressesOf(&net.TCPAddr{IP: net.IPv6unspecified, Port: 50051})
 	require.NoError(t, err)
 	return s, func(addresses ...string) {
@@ -39,7 +39,7 @@ func setBehind(t *testing.T) (s *Set, lookUp func(addresses ...string)) {
 		for _, a := range addresses {
 			found = append(found, netip.MustParseAddr(a))
 		}
-		s.begin(s.lookUp(t.Context(), own))
+		s.beginRound(s.resolvePeers(t.Context(), own))
 	}
 }
 
@@ -47,16 +47,16 @@ func TestTheSetFollowsItsNameAndLeavesItsOwnReplicaOut(t *testing.T) {
 	s, lookUp := setBehind(t)
 	two, three := netip.MustParseAddrPort("127.0.0.2:50051"), netip.MustParseAddrPort("127.0.0.3:50051")
 	lookUp("::ffff:127.0.0.1", "127.0.0.2")
-	first := s.current().conns
+	first := s.currentRound().conns
 	require.Equal(t, []netip.AddrPort{two}, slices.Collect(maps.Keys(first)))
 
 	lookUp()
-	require.Same(t, first[two], s.current().conns[two], "a failed look-up keeps the peers")
-	require.ErrorContains(t, s.current().failure, "no such host")
+	require.Same(t, first[two], s.currentRound().conns[two], "a failed look-up keeps the peers")
+	require.ErrorContains(t, s.currentRound().failure, "no such host")
 
 	lookUp("127.0.0.3")
-	require.Equal(t, []netip.AddrPort{three}, slices.Collect(maps.Keys(s.current().conns)))
-	require.NoError(t, s.current().failure)
+	require.Equal(t, []netip.AddrPort{three}, slices.Collect(maps.Keys(s.currentRound().conns)))
+	require.NoError(t, s.currentRound().failure)
 	require.Equal(t, connectivity.Shutdown, first[two].GetState())
 }
 

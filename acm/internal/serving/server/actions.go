@@ -11,18 +11,18 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// maxRecordBytes is far above a record with the largest need and undo.
+// maxRecordBytes limits the record of an action. It is far above a record with the largest need and undo.
 const maxRecordBytes = 64 << 10
 
-// actionService is for operators only: it changes applications.
+// actionService runs the actions of Policies. Only operators may call it, because it changes applications.
 type actionService struct {
 	acmv1.UnimplementedActionServiceServer
 	server *Server
 }
 
-// RunAction makes one call or undo.
+// RunAction runs one call or undo. If the action fails, the response has the failure and the error is nil.
 func (a actionService) RunAction(ctx context.Context, r *acmv1.RunActionRequest) (*acmv1.RunActionResponse, error) {
-	if err := a.server.admit(ctx, r.GetApplication(), true); err != nil {
+	if err := a.server.admitCall(ctx, r.GetApplication(), true); err != nil {
 		return nil, err
 	}
 	record := &v1alpha1.ActionRecord{}

@@ -17,11 +17,11 @@ func TestAnApplicationThatNobodyAsksAboutIsRetired(t *testing.T) {
 	busy.Application.Name = "kafka"
 	w.evaluate(busy)
 	w.server.retireIdle()
-	require.Len(t, w.server.all(), 2)
+	require.Len(t, w.server.applicationsSnapshot(), 2)
 
 	w.clock.Step(retireEvery)
 	wait.For(t, "its collectors to stop", w.source("etcd").closed.Load)
-	require.Len(t, w.server.all(), 1)
+	require.Len(t, w.server.applicationsSnapshot(), 1)
 	require.False(t, w.source("kafka").closed.Load())
 
 	opened(t, w)
@@ -32,9 +32,9 @@ func TestAnApplicationThatNobodyAsksAboutIsRetired(t *testing.T) {
 func TestAnApplicationIsNotRetiredWhileARequestIsAnswered(t *testing.T) {
 	w := acm(t, "a", approving())
 	opened(t, w)
-	a := w.server.all()[key{"", "default", "etcd"}]
-	a.asked.Store(new(start.Add(-idleAfter)))
-	require.Same(t, a, w.server.open(&decision.State{Application: a.ref}), "a request has come")
+	a := w.server.applicationsSnapshot()[applicationKey{"", "default", "etcd"}]
+	a.lastAsked.Store(new(start.Add(-idleAfter)))
+	require.Same(t, a, w.server.applicationForRequest(&decision.State{Application: a.ref}), "a request has come")
 	w.server.retireIdle()
 	require.False(t, w.source("etcd").closed.Load())
 }

@@ -11,7 +11,7 @@ import (
 func TestAtLimit(t *testing.T) {
 	t.Run("slow reader", func(t *testing.T) {
 		s := &subscribers{}
-		unread := s.join()
+		unread := s.addSubscriber()
 		for i := range subscriberBuffer + 1 {
 			s.Decided(contract.Entry{})
 			require.Len(t, unread, min(i+1, subscriberBuffer))

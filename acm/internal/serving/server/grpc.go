@@ -15,9 +15,9 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// GRPC makes the gRPC server of s, and its health, which is NOT_SERVING for every service until SetServing.
+// GRPC creates the gRPC server for s, and its health service. Every service is NOT_SERVING until SetServing is called.
 func GRPC(s *Server, extra ...grpc.ServerOption) (*grpc.Server, *Health) {
-	options := append(transport.ServerOptions(), grpc.ChainUnaryInterceptor(s.measure, s.recover), grpc.ChainStreamInterceptor(s.recoverStream))
+	options := append(transport.ServerOptions(), grpc.ChainUnaryInterceptor(s.measureUnary, s.recoverUnary), grpc.ChainStreamInterceptor(s.recoverStream))
 	g := grpc.NewServer(append(options, extra...)...)
 	acmv1.RegisterClusterManagerServiceServer(g, s)
 	acmv1.RegisterInspectServiceServer(g, s)
@@ -34,10 +34,10 @@ func GRPC(s *Server, extra ...grpc.ServerOption) (*grpc.Server, *Health) {
 // Health is the standard gRPC health of both services and of the whole.
 type Health struct{ server *health.Server }
 
-// SetServing says whether calls are answered.
-func (h *Health) SetServing(yes bool) {
+// SetServing sets the health of all services to SERVING or NOT_SERVING.
+func (h *Health) SetServing(serving bool) {
 	state := healthpb.HealthCheckResponse_NOT_SERVING
-	if yes {
+	if serving {
 		state = healthpb.HealthCheckResponse_SERVING
 	}
 	for _, service := range []string{"", acmv1.ClusterManagerService_ServiceDesc.ServiceName, acmv1.InspectService_ServiceDesc.ServiceName} {
@@ -45,30 +45,35 @@ func (h *Health) SetServing(yes bool) {
 	}
 }
 
-// Shutdown reports NOT_SERVING for good.
+// Shutdown sets the health to NOT_SERVING, and ignores later changes.
 func (h *Health) Shutdown() { h.server.Shutdown() }
 
-func (s *Server) measure(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+// measureUnary is an interceptor that records the duration of each call by method and gRPC code.
+func (s *Server) measureUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	began := s.o.Clock.Now()
 	answer, err := next(ctx, req)
 	s.metrics.requests.WithLabelValues(path.Base(info.FullMethod), status.Code(err).String()).Observe(s.o.Clock.Since(began).Seconds())
 	return answer, err
 }
 
-// recover turns a panic into an error, which the operator takes as no answer.
-// One application's request must not end the process.
-func (s *Server) recover(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (answer any, err error) {
-	defer recovery.Catch(func(p *recovery.Panic) { answer, err = nil, s.failed(p, info.FullMethod) })
+// recoverUnary is an interceptor that turns a panic into an error, which the operator treats as no answer. One application's request
+// must not end the process.
+func (s *Server) recoverUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (answer any, err error) {
+	defer recovery.Catch(func(p *recovery.Panic) {
+		answer = nil
+		err = s.panicError(p, info.FullMethod)
+	})
 	return next(ctx, req)
 }
 
-// recoverStream is as recover.
+// recoverStream is recoverUnary for streams.
 func (s *Server) recoverStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) (err error) {
-	defer recovery.Catch(func(p *recovery.Panic) { err = s.failed(p, info.FullMethod) })
+	defer recovery.Catch(func(p *recovery.Panic) { err = s.panicError(p, info.FullMethod) })
 	return next(srv, stream)
 }
 
-func (s *Server) failed(p *recovery.Panic, method string) error {
+// panicError logs the panic with its stack, and returns the error for the caller.
+func (s *Server) panicError(p *recovery.Panic, method string) error {
 	s.o.Log.Error(p, "request failed", "method", method, "stack", p.Stack)
 	return status.Error(codes.Internal, "the ACM failed on this request; its log says where")
 }

@@ -14,21 +14,23 @@ type hub struct {
 	mu sync.Mutex
 	// watchers are in the order in which they came.
 	watchers []*watcher
-	// missed is the last notification that nobody watched for. After a restart, an operator's first request may come before
+	// missed is the last notification sent without a watcher. After a restart, an operator's first request may come before
 	// its stream does.
 	missed string
 }
 
 type watcher struct {
 	policy string
-	// operator: the watcher may have steps approved, so its policy is the application's.
-	operator bool
-	// reports: the operator at the end of this stream sends its state when a preview needs it.
-	reports       bool
-	notifications chan string
+	// isOperator is true if the client may call Evaluate. Its policy is then the application's.
+	isOperator bool
+	// reportsForPreview is true if the operator at the end of this stream sends its state when a preview needs it.
+	reportsForPreview bool
+	notifications     chan string
 }
 
-func (h *hub) send(cause string) {
+// notifyWatchers sends the cause to each watcher, and replaces a notification that the watcher has not read yet. Without watchers, it
+// keeps the cause for the next one.
+func (h *hub) notifyWatchers(cause string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.watchers) == 0 {
@@ -43,44 +45,45 @@ func (h *hub) send(cause string) {
 	}
 }
 
-// watches says whether any watcher has named such a policy.
-func (h *hub) watches(such func(policy string) bool) bool {
+// hasWatcherOf reports whether the policy of any watcher matches.
+func (h *hub) hasWatcherOf(matches func(policy string) bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.ContainsFunc(h.watchers, func(w *watcher) bool { return such(w.policy) })
+	return slices.ContainsFunc(h.watchers, func(w *watcher) bool { return matches(w.policy) })
 }
 
-// operator says whether an operator watches now, and which policy the newest has named.
-func (h *hub) operator() (policy string, watches bool) {
+// operatorPolicy returns the policy of the newest watcher that is an operator. watches is false if there is none.
+func (h *hub) operatorPolicy() (policy string, watches bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, w := range slices.Backward(h.watchers) {
-		if w.operator {
+		if w.isOperator {
 			return w.policy, true
 		}
 	}
 	return "", false
 }
 
-// requestState asks the application's operator for a request. It is false when no operator would send one.
-func (s *Server) requestState(k key) bool {
+// requestState notifies the application's operator that a preview needs its state. It returns false if no watcher would send it.
+func (s *Server) requestState(k applicationKey) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.hubs[k]
-	if h == nil || !slices.ContainsFunc(h.watchers, func(w *watcher) bool { return w.reports }) {
+	if h == nil || !slices.ContainsFunc(h.watchers, func(w *watcher) bool { return w.reportsForPreview }) {
 		return false
 	}
-	h.send(acmv1.CausePreview)
+	h.notifyWatchers(acmv1.CausePreview)
 	return true
 }
 
-// join adds a watcher until leave is called.
-func (s *Server) join(ref decision.ApplicationRef, operator, reports bool) (notifications <-chan string, leave func()) {
+// addWatcher adds a watcher to the application's hub, until the caller calls leave.
+func (s *Server) addWatcher(ref decision.ApplicationRef, isOperator, reportsForPreview bool) (notifications <-chan string, leave func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	k, w := keyOf(ref), &watcher{policy: ref.Policy, operator: operator, reports: reports, notifications: make(chan string, 1)}
-	if a := s.applications[k]; a != nil && operator {
-		a.named(ref)
+	k := keyOf(ref)
+	w := &watcher{policy: ref.Policy, isOperator: isOperator, reportsForPreview: reportsForPreview, notifications: make(chan string, 1)}
+	if a := s.applications[k]; a != nil && isOperator {
+		a.setRef(ref)
 	}
 	h := s.hubOf(k)
 	h.mu.Lock()
@@ -100,16 +103,17 @@ func (s *Server) join(ref decision.ApplicationRef, operator, reports bool) (noti
 	}
 }
 
-// hubOf gives the application's hub, which lives while the application or a watcher does. The caller holds s.mu.
-func (s *Server) hubOf(k key) *hub {
+// hubOf finds or creates the application's hub, which exists as long as the application or a watcher does. The caller holds s.mu.
+func (s *Server) hubOf(k applicationKey) *hub {
 	if s.hubs[k] == nil {
 		s.hubs[k] = &hub{}
 	}
 	return s.hubs[k]
 }
 
-// dropUnusedHub needs s.mu, without which no watcher comes or goes.
-func (s *Server) dropUnusedHub(k key) {
+// dropUnusedHub deletes a hub that has neither an application nor watchers. The caller holds s.mu, so no watcher is added or removed
+// meanwhile.
+func (s *Server) dropUnusedHub(k applicationKey) {
 	if s.applications[k] == nil && len(s.hubs[k].watchers) == 0 {
 		delete(s.hubs, k)
 	}

@@ -15,13 +15,13 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// ListApplications names the applications of all replicas that the client may ask about, sorted by namespace and name.
+// ListApplications returns the applications of all replicas that the client may ask about, sorted by namespace and name.
 func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplicationsRequest) (*acmv1.ListApplicationsResponse, error) {
 	if err := s.admitPeer(ctx); err != nil {
 		return nil, err
 	}
 	out := &acmv1.ListApplicationsResponse{}
-	for _, at := range s.locate(ctx) {
+	for _, at := range s.locateApplications(ctx) {
 		out.Applications = append(out.Applications, at.status)
 	}
 	sort.Slice(out.Applications, func(i, j int) bool {
@@ -34,33 +34,35 @@ func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplications
 	return out, nil
 }
 
-func (s *Server) statusOf(ref decision.ApplicationRef, asked time.Time) *acmv1.ApplicationStatus {
+// statusOf returns the status of one of this replica's applications.
+func (s *Server) statusOf(ref decision.ApplicationRef, lastRequest time.Time) *acmv1.ApplicationStatus {
 	revision, problem := s.bundleStatus(ref)
 	return &acmv1.ApplicationStatus{
-		Application: protoOf(ref), Deciding: true, BundleRevision: revision, BundleError: sendable(problem), LastEvaluate: stampOf(asked),
+		Application: applicationToProto(ref), Deciding: true, BundleRevision: revision, BundleError: toValidUTF8(problem), LastEvaluate: timestampOrNil(lastRequest),
 	}
 }
 
-func protoOf(a decision.ApplicationRef) *acmv1.Application {
+func applicationToProto(a decision.ApplicationRef) *acmv1.Application {
 	return &acmv1.Application{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy}
 }
 
-// GetApplication shows one application; NotFound when no operator has named it.
+// GetApplication returns the facts, collectors and approvals of one application, from the replica that evaluates it. It returns
+// NotFound if no operator has named the application.
 func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequest) (*acmv1.GetApplicationResponse, error) {
 	if err := checkNames(r.GetApplication()); err != nil {
 		return nil, err
 	}
 	k := keyOf(applicationOf(r.GetApplication()))
-	if err := s.allow(namesOf(ctx), k.cluster, k.namespace, false); err != nil {
+	if err := s.checkAccess(clientNames(ctx), k.cluster, k.namespace, false); err != nil {
 		return nil, err
 	}
-	at, known := s.locate(ctx)[k]
+	at, known := s.locateApplications(ctx)[k]
 	if at.peer != nil {
 		return acmv1.NewInspectServiceClient(at.peer).GetApplication(peers.Forward(ctx), r)
 	}
-	a := s.all()[k]
+	a := s.applicationsSnapshot()[k]
 	if a == nil && known {
-		a = s.wake(ctx, applicationOf(at.status.GetApplication()))
+		a = s.startWatchedApplication(ctx, applicationOf(at.status.GetApplication()))
 	}
 	if a == nil {
 		return nil, status.Error(codes.NotFound, "nobody has asked this ACM about the application")
@@ -69,34 +71,35 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
-	out := &acmv1.GetApplicationResponse{Status: s.statusOf(a.reference())}
-	if out.Facts, err = viaJSON(seen.Facts); err != nil {
+	out := &acmv1.GetApplicationResponse{Status: s.statusOf(a.refAndLastRequest())}
+	out.Facts, err = structViaJSON(seen.Facts)
+	if err != nil {
 		return nil, status.Errorf(codes.Internal, "writing the facts: %v", err)
 	}
 	for name, c := range seen.Facts.Collectors() {
-		well, why := c.Status()
-		shown := &acmv1.CollectorStatus{Name: name, Ok: well, Error: sendable(why)}
+		ok, why := c.Status()
+		collector := &acmv1.CollectorStatus{Name: name, Ok: ok, Error: toValidUTF8(why)}
 		if c.AsOf > 0 {
-			shown.AsOf = stampOf(time.UnixMicro(int64(c.AsOf * 1e6)))
+			collector.AsOf = timestampOrNil(time.UnixMicro(int64(c.AsOf * 1e6)))
 		}
-		out.Collectors = append(out.Collectors, shown)
+		out.Collectors = append(out.Collectors, collector)
 	}
 	sort.Slice(out.Collectors, func(i, j int) bool { return out.Collectors[i].Name < out.Collectors[j].Name })
 	for _, res := range seen.Reservations {
 		out.Reservations = append(out.Reservations, &acmv1.Reservation{
 			DecisionId: res.DecisionID, Operation: res.Operation, Pod: res.Pod,
-			Stage: acmv1.StageOf(string(res.Stage)), ExpiresAt: stampOf(res.ExpiresAt),
+			Stage: acmv1.StageOf(string(res.Stage)), ExpiresAt: timestampOrNil(res.ExpiresAt),
 		})
 	}
 	for _, c := range seen.Changes {
-		change := &acmv1.FactChange{Time: stampOf(time.UnixMicro(int64(c.At * 1e6))), Subject: sendable(c.Subject)}
+		change := &acmv1.FactChange{Time: timestampOrNil(time.UnixMicro(int64(c.At * 1e6))), Subject: toValidUTF8(c.Subject)}
 		for _, difference := range c.Differences() {
-			change.Differences = append(change.Differences, sendable(difference))
+			change.Differences = append(change.Differences, toValidUTF8(difference))
 		}
 		out.Changes = append(out.Changes, change)
 	}
 	if s.o.Candidate != nil {
-		ref, _ := a.reference()
+		ref, _ := a.refAndLastRequest()
 		out.Candidate = s.o.Candidate(ref)
 	}
 	return out, nil
@@ -108,17 +111,18 @@ func (s *Server) WatchDecisions(r *acmv1.WatchDecisionsRequest, stream acmv1.Ins
 	if err := s.admitPeer(stream.Context()); err != nil {
 		return err
 	}
-	names := namesOf(stream.Context())
-	if one := r.GetApplication(); one.GetName() != "" {
+	names := clientNames(stream.Context())
+	one := r.GetApplication()
+	if one.GetName() != "" {
 		if err := checkNames(one); err != nil {
 			return err
 		}
-		if err := s.allow(names, one.GetCluster(), one.GetNamespace(), false); err != nil {
+		if err := s.checkAccess(names, one.GetCluster(), one.GetNamespace(), false); err != nil {
 			return err
 		}
 	}
-	entries := s.subscribers.join()
-	defer s.subscribers.leave(entries)
+	entries := s.subscribers.addSubscriber()
+	defer s.subscribers.removeSubscriber(entries)
 	if err := stream.SendHeader(nil); err != nil {
 		return err
 	}
@@ -132,12 +136,12 @@ func (s *Server) WatchDecisions(r *acmv1.WatchDecisionsRequest, stream acmv1.Ins
 			return errStopping
 		case next = <-remote:
 		case e := <-entries:
-			if e.Preview || !concerns(e, r.GetApplication()) {
+			if e.Preview || !matchesApplication(e, r.GetApplication()) {
 				continue
 			}
-			next = &acmv1.WatchDecisionsResponse{Time: stampOf(e.Time), Application: protoOf(e.Application), Decision: decisionOf(&e.Decision)}
+			next = &acmv1.WatchDecisionsResponse{Time: timestampOrNil(e.Time), Application: applicationToProto(e.Application), Decision: decisionOf(&e.Decision)}
 		}
-		if s.allow(names, next.GetApplication().GetCluster(), next.GetApplication().GetNamespace(), false) != nil {
+		if s.checkAccess(names, next.GetApplication().GetCluster(), next.GetApplication().GetNamespace(), false) != nil {
 			continue
 		}
 		if err := stream.Send(next); err != nil {
@@ -146,13 +150,15 @@ func (s *Server) WatchDecisions(r *acmv1.WatchDecisionsRequest, stream acmv1.Ins
 	}
 }
 
-func concerns(e contract.Entry, a *acmv1.Application) bool {
+// matchesApplication reports whether the entry is about the application. An application without a name matches all entries.
+func matchesApplication(e contract.Entry, a *acmv1.Application) bool {
 	return a.GetName() == "" || keyOf(e.Application) == keyOf(applicationOf(a))
 }
 
-// wake starts the collectors of an application that its operator only watches, and gives them a moment. It is nil for any other.
-func (s *Server) wake(ctx context.Context, ref decision.ApplicationRef) *application {
-	a, own := s.forPreview(ref, false)
+// startWatchedApplication starts the collectors of an application that its operator only watches, and waits up to stateWait for their
+// first facts. It returns nil unless ref has the operator's policy.
+func (s *Server) startWatchedApplication(ctx context.Context, ref decision.ApplicationRef) *application {
+	a, own := s.applicationForPreview(ref, false)
 	if !own {
 		return nil
 	}

@@ -7,23 +7,24 @@ import (
 )
 
 const (
-	// maxLabelValues bounds the codes of each policy in metrics, and the names of policies that have no bundle in force. A series
-	// stays for ever, and a team chooses these texts.
+	// maxLabelValues limits the codes of each policy in metrics, and the names of policies that have no bundle in force. A series is never
+	// removed, and a team chooses these texts.
 	maxLabelValues = 200
-	// otherLabel stands for all further values. No policy or code can be called so.
+	// otherLabel stands for all further values. No policy or code can have this name.
 	otherLabel = "_other"
 )
 
 // labels are the values that metrics have used. Safe for concurrent use.
 type labels struct {
 	mu       sync.Mutex
-	policies values
-	codes    map[string]values
+	policies labelValues
+	codes    map[string]labelValues
 }
 
-type values map[string]bool
+type labelValues map[string]bool
 
-func (v values) admit(value string) string {
+// addOrOther adds the value and returns it. It returns otherLabel for a new value once there are maxLabelValues.
+func (v labelValues) addOrOther(value string) string {
 	if !v[value] && len(v) >= maxLabelValues {
 		return otherLabel
 	}
@@ -31,10 +32,11 @@ func (v values) admit(value string) string {
 	return value
 }
 
-func newLabels() *labels { return &labels{policies: values{}, codes: map[string]values{}} }
+func newLabels() *labels { return &labels{policies: labelValues{}, codes: map[string]labelValues{}} }
 
-// policy is one value for all Policies of a namespace, whose team may use any number of names. The key is Server.Resolve's.
-func (l *labels) policy(e contract.Entry, key string) string {
+// policyLabel returns the value of the label policy. All Policies of a namespace share one value, because a team may use any number of
+// names. key is the result of Server.Resolve.
+func (l *labels) policyLabel(e contract.Entry, key string) string {
 	if key != e.Application.Policy || e.Manifest.Team != nil {
 		return e.Application.Namespace + "/*"
 	}
@@ -43,14 +45,15 @@ func (l *labels) policy(e contract.Entry, key string) string {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.policies.admit(e.Application.Policy)
+	return l.policies.addOrOther(e.Application.Policy)
 }
 
-func (l *labels) code(policy, code string) string {
+// codeLabel returns the value of the label code: the code, or otherLabel if the policy has used too many.
+func (l *labels) codeLabel(policy, code string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.codes[policy] == nil {
-		l.codes[policy] = values{}
+		l.codes[policy] = labelValues{}
 	}
-	return l.codes[policy].admit(code)
+	return l.codes[policy].addOrOther(code)
 }

@@ -7,7 +7,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// metrics count what is decided and show what it is decided from.
+// metrics count the decisions, and report the age and health of their facts.
 type metrics struct {
 	server      *Server
 	decisions   *prometheus.CounterVec
@@ -50,14 +50,14 @@ func (m *metrics) Decided(e contract.Entry) {
 	if e.Preview {
 		return
 	}
-	policy := m.labels.policy(e, m.server.Resolve(e.Application.Namespace, e.Application.Policy))
+	policy := m.labels.policyLabel(e, m.server.Resolve(e.Application.Namespace, e.Application.Policy))
 	m.decisions.WithLabelValues(policy, string(e.Decision.Type), string(e.Decision.Verdict)).Inc()
 	for _, r := range e.Decision.Reasons {
-		m.reasons.WithLabelValues(policy, m.labels.code(policy, r.Code)).Inc()
+		m.reasons.WithLabelValues(policy, m.labels.codeLabel(policy, r.Code)).Inc()
 	}
 	for _, r := range e.Decision.Warnings {
 		if r.Disabled {
-			m.disabled.WithLabelValues(policy, m.labels.code(policy, r.Code)).Inc()
+			m.disabled.WithLabelValues(policy, m.labels.codeLabel(policy, r.Code)).Inc()
 		}
 	}
 	if e.Question != nil {
@@ -75,13 +75,13 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect gives the counts, and the applications' status at this moment.
+// Collect sends the counters, and the applications' current status.
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	for _, c := range []prometheus.Collector{m.decisions, m.reasons, m.disabled, m.evaluations, m.requests} {
 		c.Collect(ch)
 	}
 	now := m.server.o.Clock.Now()
-	for k, a := range m.server.all() {
+	for k, a := range m.server.applicationsSnapshot() {
 		gauge := func(d *prometheus.Desc, v float64, more ...string) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, append([]string{k.cluster, k.namespace, k.name}, more...)...)
 		}
@@ -89,12 +89,13 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		gauge(leaseDesc, 1)
 		gauge(leaseFailingDesc, 0)
 		gauge(epochDesc, 0)
-		if _, asked := a.reference(); !asked.IsZero() {
-			gauge(askedDesc, now.Sub(asked).Seconds())
+		_, lastRequest := a.refAndLastRequest()
+		if !lastRequest.IsZero() {
+			gauge(askedDesc, now.Sub(lastRequest).Seconds())
 		}
 		for name, c := range a.facts.Snapshot().Collectors() {
-			well, _ := c.Status()
-			gauge(okDesc, one(well), name)
+			ok, _ := c.Status()
+			gauge(okDesc, boolToFloat(ok), name)
 			if c.AsOf > 0 {
 				gauge(factsDesc, decision.Unix(now)-c.AsOf, name)
 			}
@@ -102,7 +103,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func one(yes bool) float64 {
+func boolToFloat(yes bool) float64 {
 	if yes {
 		return 1
 	}

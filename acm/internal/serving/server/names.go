@@ -14,8 +14,9 @@ import (
 // maxCluster is the longest name of a cluster, in bytes. It is free text, such as a cloud's name for the cluster.
 const maxCluster = 253
 
-// checkNames is nil, or InvalidArgument. Namespace and name become parts of paths, hosts, URLs and queries, where even a dot
-// has a meaning: "{application}.{namespace}.svc" must stay in the namespace by which the client was allowed.
+// checkNames returns InvalidArgument if a name of the application is missing or invalid. Namespace and name become parts of paths,
+// hosts, URLs and queries, where even a dot has a meaning: "{application}.{namespace}.svc" must stay in the namespace for which the
+// client was allowed.
 func checkNames(a *acmv1.Application) error {
 	if a.GetName() == "" || a.GetNamespace() == "" {
 		return status.Error(codes.InvalidArgument, "application.namespace and application.name are needed")

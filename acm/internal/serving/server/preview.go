@@ -25,10 +25,10 @@ const (
 	statePoll = 100 * time.Millisecond
 )
 
-// Preview answers for steps that nobody has asked for yet, and reserves nothing. It builds on the operator's last request.
-// A system error is the reason of each pod's decision. When no pod is known, the call is Unavailable with that error.
+// Preview evaluates steps that nobody has requested yet, and reserves nothing. It builds on the operator's last request. A system
+// error becomes the reason of each pod's decision. If no pod is known, it returns Unavailable with that error.
 func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.PreviewResponse, error) {
-	if err := s.admit(ctx, r.GetApplication(), false); err != nil {
+	if err := s.admitCall(ctx, r.GetApplication(), false); err != nil {
 		return nil, err
 	}
 	switch {
@@ -40,30 +40,31 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 	ref := applicationOf(r.GetApplication())
 	if transport.IsPolicyLookup(ctx) {
 		if _, fault := s.PoliciesIn(ref.Namespace).Policy(ref.Policy); fault != nil {
-			return nil, unanswered(fault)
+			return nil, unavailableError(fault)
 		}
 		return &acmv1.PreviewResponse{}, nil
 	}
 	background := transport.IsBackground(ctx)
 	if background {
-		// Noted before the operator reports its state, since that request would otherwise keep the collectors running.
-		s.forPreview(ref, true)
+		// Recorded before the operator reports its state, since that request would otherwise keep the collectors running.
+		s.applicationForPreview(ref, true)
 		ctx = transport.AsBackground(ctx) // a forwarded call keeps the mark
 	}
-	all := s.locateCurrent(ctx, ref)
+	all := s.locateWithFreshState(ctx, ref)
 	at := all[keyOf(ref)]
 	if at.peer != nil {
 		return acmv1.NewClusterManagerServiceClient(at.peer).Preview(peers.Forward(ctx), r)
 	}
 	// A forwarded call has the peer's rights, so its answer must not name another cluster.
-	if cluster, other := elsewhere(all, keyOf(ref)); other && !peers.Forwarded(ctx) {
+	cluster, inOtherCluster := findInOtherCluster(all, keyOf(ref))
+	if inOtherCluster && !peers.Forwarded(ctx) {
 		return nil, status.Errorf(codes.NotFound, "%s/%s is in cluster %q, says its operator, and not in %q", ref.Namespace, ref.Name, cluster, ref.Cluster)
 	}
 	ref.Policy = cmp.Or(ref.Policy, at.status.GetApplication().GetPolicy())
 	if ref.Policy == "" {
 		return nil, status.Errorf(codes.FailedPrecondition, "no operator has asked about %s/%s yet, so nobody knows its policy; name one in application.policy (acm preview --policy)", ref.Namespace, ref.Name)
 	}
-	answer, fault := s.preview(ctx, evaluator.Query{
+	answer, fault := s.evaluatePreview(ctx, evaluator.Query{
 		Application: ref, Type: decision.Type(r.GetType().Code()), Pods: r.GetPods(), Node: r.GetNode(), Zone: r.GetZone(),
 		Updates: updatesOf(r.GetUpdates()), Background: background, Stage: decision.Stage(r.GetStage().Code()), Cause: r.GetCause(),
 	})
@@ -71,18 +72,26 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}
 	if fault != nil && len(answer.Decisions) == 0 {
-		return nil, unanswered(fault)
+		return nil, unavailableError(fault)
 	}
 	return &acmv1.PreviewResponse{Decisions: decisionsOf(answer.Decisions)}, nil
 }
 
-// locateCurrent is locate, after the operator has reported the caps, sets and overrides of an idle application. Its last request
-// may be from before a restart of either side. Any replica may get the new one. If none does in time, the last request counts.
-func (s *Server) locateCurrent(ctx context.Context, ref decision.ApplicationRef) map[key]location {
-	all, k := s.locate(ctx), keyOf(ref)
+// locateWithFreshState is locateApplications, but first has the operator of an idle application report its caps, sets and overrides.
+// The operator's last request may be from before a restart of either side. Any replica may get the new request. If none does in time,
+// the last request is used.
+func (s *Server) locateWithFreshState(ctx context.Context, ref decision.ApplicationRef) map[applicationKey]location {
+	all := s.locateApplications(ctx)
+	k := keyOf(ref)
 	last := all[k].status.GetLastEvaluate().AsTime()
-	own := ref.Policy == "" || ref.Policy == all[k].status.GetApplication().GetPolicy()
-	if !own || peers.Forwarded(ctx) || s.o.Clock.Since(last) < stateMaxAge || !s.requestState(k) {
+	ownPolicy := ref.Policy == "" || ref.Policy == all[k].status.GetApplication().GetPolicy()
+	if !ownPolicy || peers.Forwarded(ctx) {
+		return all
+	}
+	if s.o.Clock.Since(last) < stateMaxAge {
+		return all
+	}
+	if !s.requestState(k) {
 		return all
 	}
 	limit := stateWait
@@ -90,7 +99,7 @@ func (s *Server) locateCurrent(ctx context.Context, ref decision.ApplicationRef)
 		limit = min(limit, deadline.Sub(s.o.Clock.Now())/2)
 	}
 	_ = wait.PollUntilContextTimeout(ctx, statePoll, limit, false, func(context.Context) (bool, error) { //nolint:errcheck // the last request counts
-		all = s.locate(ctx)
+		all = s.locateApplications(ctx)
 		return all[k].status.GetLastEvaluate().AsTime().After(last), nil
 	})
 	return all
@@ -109,24 +118,26 @@ func updatesOf(all []*acmv1.PreviewUpdate) map[string]evaluator.Update {
 	return byPod
 }
 
-func unanswered(fault *decision.SystemError) error {
+func unavailableError(fault *decision.SystemError) error {
 	return status.Error(codes.Unavailable, fault.Error())
 }
 
-// preview makes no application of the caller's word. Only the policy that an operator has named may wake one.
-func (s *Server) preview(ctx context.Context, q evaluator.Query) (decision.Answer, *decision.SystemError) {
-	a, own := s.forPreview(q.Application, q.Background)
-	if q.Own = own; a != nil {
+// evaluatePreview evaluates the preview on this replica. Only the policy that an operator has named may start an application. If none
+// runs, the facts are collected for this call only.
+func (s *Server) evaluatePreview(ctx context.Context, q evaluator.Query) (decision.Answer, *decision.SystemError) {
+	a, own := s.applicationForPreview(q.Application, q.Background)
+	q.Own = own
+	if a != nil {
 		return a.evaluator.Preview(ctx, q)
 	}
 	source, stop := s.o.Facts(q.Application, func(*facts.Snapshot) {})
 	defer stop()
-	return evaluator.PreviewOnce(ctx, s.deps(q.Application.Namespace, source, func(string) {}), q)
+	return evaluator.PreviewOnce(ctx, s.evaluatorDeps(q.Application.Namespace, source, func(string) {}), q)
 }
 
-// elsewhere finds the cluster of an application that is known only under another cluster's name.
-// A preview under the wrong name would see no step in flight, and could approve wrongly.
-func elsewhere(all map[key]location, k key) (cluster string, other bool) {
+// findInOtherCluster returns the cluster of an application that is known only under another cluster's name. A preview under the wrong
+// name would see no step in flight, and could approve wrongly.
+func findInOtherCluster(all map[applicationKey]location, k applicationKey) (cluster string, other bool) {
 	if _, known := all[k]; known {
 		return "", false
 	}

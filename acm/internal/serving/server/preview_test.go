@@ -105,7 +105,7 @@ func TestPreviewOfAnApplicationWithoutAPolicyLeavesNoTrace(t *testing.T) {
 	})
 	require.Equal(t, codes.FailedPrecondition, status.Code(err))
 	require.ErrorContains(t, err, "acm preview --policy")
-	require.Empty(t, w.server.all())
+	require.Empty(t, w.server.applicationsSnapshot())
 }
 
 func TestANameThatCouldLeaveItsPathOrQueryIsRefused(t *testing.T) {
@@ -120,7 +120,7 @@ func TestANameThatCouldLeaveItsPathOrQueryIsRefused(t *testing.T) {
 			}
 		}
 	}
-	require.Empty(t, w.server.all())
+	require.Empty(t, w.server.applicationsSnapshot())
 }
 
 func TestPreviewAsksForTheState(t *testing.T) {
@@ -159,12 +159,12 @@ func TestPreviewAsksForTheState(t *testing.T) {
 		reader, _ := f.connect(f.a, service)
 		watch(t, reader, true)
 		watch(t, f.a.acm, false)
-		require.False(t, f.a.server.requestState(key{namespace: "default", name: "etcd"}))
+		require.False(t, f.a.server.requestState(applicationKey{namespace: "default", name: "etcd"}))
 	})
 	t.Run("through another replica", func(t *testing.T) {
 		f := newFleet(t, clientsOfAFleet())
 		stream := watch(t, f.a.acm, true)
-		wait.For(t, "the forwarded stream", func() bool { return f.b.server.requestState(key{namespace: "default", name: "etcd"}) })
+		wait.For(t, "the forwarded stream", func() bool { return f.b.server.requestState(applicationKey{namespace: "default", name: "etcd"}) })
 		told, err := stream.Recv()
 		require.NoError(t, err)
 		require.Equal(t, acmv1.CausePreview, told.GetCause())

@@ -140,7 +140,7 @@ func TestPreviewOfAnIdleApplication(t *testing.T) {
 		}
 		c.hasStarted(t)
 		c.locked(func() { require.Zero(t, c.open+c.logged) })
-		require.Empty(t, w.server.all())
+		require.Empty(t, w.server.applicationsSnapshot())
 		require.Empty(t, w.server.hubs)
 		require.Len(t, w.series(), series)
 	})
@@ -154,7 +154,7 @@ func TestPreviewOfAnIdleApplication(t *testing.T) {
 		watchUnder(t.Context(), t, w.acm, "own")
 		watchUnder(peers.Forward(t.Context()), t, w.acm, "foreign")
 		w.previewUnder("foreign")
-		require.Empty(t, w.server.all())
+		require.Empty(t, w.server.applicationsSnapshot())
 		w.previewUnder("")
 		w.previewUnder("foreign")
 		c.hasStarted(t, "own")
@@ -164,13 +164,13 @@ func TestPreviewOfAnIdleApplication(t *testing.T) {
 		reader, _ := f.connect(f.a, service)
 		watchUnder(t.Context(), t, reader, "foreign")
 		f.a.previewUnder("foreign")
-		require.Empty(t, f.a.server.all())
+		require.Empty(t, f.a.server.applicationsSnapshot())
 	})
 	t.Run("reaches the replica that the operator watches", func(t *testing.T) {
 		f := newFleet(t, clientsOfAFleet())
 		watchUnder(t.Context(), t, f.b.acm, "own")
 		require.Regexp(t, "^b-", f.a.previewUnder("").GetDecisionId())
-		require.Empty(t, f.a.server.all())
+		require.Empty(t, f.a.server.applicationsSnapshot())
 	})
 	t.Run("a policy lookup wakes nothing", func(t *testing.T) {
 		w, c := collectingACM(t)
@@ -181,7 +181,7 @@ func TestPreviewOfAnIdleApplication(t *testing.T) {
 		require.Equal(t, codes.Unavailable, status.Code(err))
 		require.Equal(t, "bundle.missing: none", status.Convert(err).Message())
 		c.hasStarted(t)
-		require.Empty(t, w.server.all())
+		require.Empty(t, w.server.applicationsSnapshot())
 	})
 }
 
@@ -208,7 +208,7 @@ func TestPreviewOfALiveApplication(t *testing.T) {
 		w.previewUnder("pods")
 		w.clock.Step(retireEvery)
 		w.server.retireIdle()
-		require.Empty(t, w.server.all())
+		require.Empty(t, w.server.applicationsSnapshot())
 	})
 }
 
@@ -236,7 +236,7 @@ func TestBackgroundPreview(t *testing.T) {
 	awakeAfter := func(w *world, d time.Duration) bool {
 		w.clock.Step(d)
 		w.server.retireIdle()
-		return len(w.server.all()) > 0
+		return len(w.server.applicationsSnapshot()) > 0
 	}
 	t.Run("collects_briefly_and_logs_nothing", func(t *testing.T) {
 		w, c := collectingACM(t)

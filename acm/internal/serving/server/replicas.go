@@ -10,21 +10,21 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// location is the replica that looks into an application.
+// location is the replica that evaluates an application.
 type location struct {
 	// peer is nil for this replica.
 	peer   *grpc.ClientConn
 	status *acmv1.ApplicationStatus
 }
 
-// locate finds the applications of all replicas, as far as the caller may ask about them. Of several replicas that know
-// an application, the one with the operator's newest request wins: only that replica knows the steps in flight.
-// An application that an operator only watches counts too: that replica knows its policy.
+// locateApplications returns the applications of all replicas that the caller may read. If several replicas know an application, the
+// one with the operator's newest request wins: only that replica knows the steps in flight. An application that an operator only
+// watches is included, because that replica knows its policy.
 //
-// The operator's hash cannot tell the replica. An operator turns to another replica after a timeout, may reach the
-// replicas at other addresses, or may not hash at all.
-func (s *Server) locate(ctx context.Context) map[key]location {
-	found := map[key]location{}
+// The operator's hash cannot identify the replica. An operator switches to another replica after a timeout, may reach the replicas at
+// other addresses, or may not hash at all.
+func (s *Server) locateApplications(ctx context.Context) map[applicationKey]location {
+	found := map[applicationKey]location{}
 	for _, seen := range s.Seen() {
 		found[keyOf(seen.Application)] = location{status: s.statusOf(seen.Application, seen.LastRequest)}
 	}
@@ -41,8 +41,10 @@ func (s *Server) locate(ctx context.Context) map[key]location {
 		}
 	}
 	// Peers answer by this replica's rights, which may be wider than the caller's.
-	names := namesOf(ctx)
-	maps.DeleteFunc(found, func(k key, _ location) bool { return s.allow(names, k.cluster, k.namespace, false) != nil })
+	names := clientNames(ctx)
+	maps.DeleteFunc(found, func(k applicationKey, _ location) bool {
+		return s.checkAccess(names, k.cluster, k.namespace, false) != nil
+	})
 	return found
 }
 

@@ -171,7 +171,7 @@ func TestPreviewAndInspectReachTheReplicaThatTheOperatorAskedLast(t *testing.T) 
 		require.Equal(t, acmv1.Verdict_VERDICT_DEFER, answer.GetDecisions()[0].GetVerdict(), "only b knows that etcd-1 is approved")
 		require.Len(t, r.reservations(), 1)
 	}
-	require.Empty(t, f.c.server.all(), "forwarding starts no collector")
+	require.Empty(t, f.c.server.applicationsSnapshot(), "forwarding starts no collector")
 
 	mistaken := previewOf("etcd-2")
 	mistaken.Application.Cluster = "prod"
@@ -223,7 +223,7 @@ func TestNotificationsOfAnotherReplicaReachTheWatcher(t *testing.T) {
 	notifications, _ := watch(t, f.a.world)
 	opened(t, f.b.world)
 	wait.For(t, "the watch on the other replica", func() bool {
-		return f.b.server.all()[key{"", "default", "etcd"}].hub.watches(func(policy string) bool { return policy == "test" })
+		return f.b.server.applicationsSnapshot()[applicationKey{"", "default", "etcd"}].hub.hasWatcherOf(func(policy string) bool { return policy == "test" })
 	})
 	f.b.server.BundleChanged("test")
 	require.Equal(t, evaluator.CauseBundle, next(t, notifications).GetCause())

@@ -27,7 +27,8 @@ func StateOf(r *acmv1.EvaluateRequest) *decision.State {
 	for _, b := range r.GetOmitted().GetBacklog() {
 		s.Backlog = append(s.Backlog, decision.Backlog{Set: b.GetSet(), Indices: rangesOf(b.GetIndices()), Pods: b.GetPods()})
 	}
-	s.Instances, s.Pods = slices.Grow(s.Instances, len(r.GetInstances())), slices.Grow(s.Pods, len(r.GetPods()))
+	s.Instances = slices.Grow(s.Instances, len(r.GetInstances()))
+	s.Pods = slices.Grow(s.Pods, len(r.GetPods()))
 	for _, c := range r.GetCaps() {
 		s.Caps = append(s.Caps, decision.Cap{Set: c.GetSet(), Limit: int(c.GetLimit()), Taken: c.GetTaken()})
 	}
@@ -47,7 +48,7 @@ func StateOf(r *acmv1.EvaluateRequest) *decision.State {
 		s.Preparing = append(s.Preparing, decision.Preparing{Set: p.GetSet(), Pod: p.GetPod(), CapUnit: p.GetCapUnit()})
 	}
 	for _, h := range r.GetHolding() {
-		s.Holding = append(s.Holding, holdingOf(h))
+		s.Holding = append(s.Holding, unrecordedApprovalOf(h))
 	}
 	for _, p := range r.GetPods() {
 		s.Pods = append(s.Pods, decision.PodVersion{Name: p.GetName(), UID: p.GetUid(), ResourceVersion: p.GetResourceVersion(), Ready: p.GetReady(), WithinMinReady: p.GetSettling()})
@@ -117,7 +118,8 @@ func needsOf(all map[string]*acmv1.NeedStatus) map[string]decision.NeedStatus {
 	return needs
 }
 
-func holdingOf(h *acmv1.Holding) decision.Holding {
+// unrecordedApprovalOf converts an approval that the operator has received, but not yet recorded as a grant.
+func unrecordedApprovalOf(h *acmv1.Holding) decision.Holding {
 	return decision.Holding{
 		Step: decision.Step{
 			Operation: h.GetOperation(), Type: decision.Type(h.GetType().Code()), Stage: decision.Stage(h.GetStage().Code()),
@@ -139,7 +141,7 @@ func historyOf(h *acmv1.History) *decision.History {
 	return out
 }
 
-// timeOf is the zero time for an absent timestamp.
+// timeOf converts a timestamp. It returns the zero time for nil.
 func timeOf(t *timestamppb.Timestamp) time.Time {
 	if t == nil {
 		return time.Time{}

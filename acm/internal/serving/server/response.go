@@ -16,7 +16,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// ResponseOf gives the answer with what is wrong with the newest content of the application's bundle.
+// ResponseOf converts an answer to the protocol. problem is what is wrong with the newest content of the application's bundle, if
+// anything.
 func ResponseOf(a decision.Answer, problem string) *acmv1.EvaluateResponse {
 	return &acmv1.EvaluateResponse{
 		SessionId: a.SessionID, RequestNumber: a.RequestNumber, Decisions: decisionsOf(a.Decisions),
@@ -24,13 +25,14 @@ func ResponseOf(a decision.Answer, problem string) *acmv1.EvaluateResponse {
 	}
 }
 
+// decisionsOf converts decisions to the protocol. If they are many, it truncates their reasons so that they fit into one message.
 func decisionsOf(all []decision.Decision) []*acmv1.Decision {
 	out := make([]*acmv1.Decision, 0, len(all))
 	for i := range all {
 		out = append(out, decisionOf(&all[i]))
 	}
 	if len(out) > alwaysFit {
-		shorten(out, transport.MaxMessage/3)
+		truncateReasons(out, transport.MaxMessage/3)
 	}
 	return out
 }
@@ -38,21 +40,26 @@ func decisionsOf(all []decision.Decision) []*acmv1.Decision {
 // alwaysFit is how many decisions fit into one message, however large each is.
 const alwaysFit = 256
 
-// shorten leaves each decision after the first so many bytes only the beginning of its first reason.
-func shorten(all []*acmv1.Decision, left int) {
+// truncateReasons keeps the decisions whole until they have used up bytesLeft. Each later decision that has reasons keeps only the
+// start of its first reason, and loses its warnings and needs.
+func truncateReasons(all []*acmv1.Decision, bytesLeft int) {
 	const briefMessage = 64
 	for _, d := range all {
-		if left -= proto.Size(d); left >= 0 || len(d.Reasons) == 0 {
+		bytesLeft -= proto.Size(d)
+		if bytesLeft >= 0 || len(d.Reasons) == 0 {
 			continue
 		}
 		first := d.Reasons[0]
 		brief := &acmv1.Reason{Code: first.Code, Message: acmv1.CutText(first.Message, briefMessage), Author: first.Author, Kind: first.Kind}
-		d.Reasons, d.Warnings, d.Needs = []*acmv1.Reason{brief}, nil, nil
+		d.Reasons = []*acmv1.Reason{brief}
+		d.Warnings = nil
+		d.Needs = nil
 	}
 }
 
-// sendable is for texts that may quote a pod or a file: protobuf sends no message with a text that is not UTF-8.
-func sendable(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+// toValidUTF8 replaces invalid bytes in a text that may quote a pod or a file. protobuf refuses to send a message with a string that
+// is not UTF-8.
+func toValidUTF8(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 func decisionOf(d *decision.Decision) *acmv1.Decision {
 	out := &acmv1.Decision{
@@ -60,7 +67,7 @@ func decisionOf(d *decision.Decision) *acmv1.Decision {
 		Stage: acmv1.StageOf(string(d.Stage)), Verdict: acmv1.VerdictOf(string(d.Verdict)),
 		Reasons: reasonsOf(d.Reasons), Warnings: reasonsOf(d.Warnings), Parameters: d.Parameters,
 		BundleRevision: d.BundleRevision, FactsVersion: d.FactsVersion, DenialToken: d.DenialToken, MaxPreparing: int32(d.MaxPreparing),
-		FactsAge: positive(d.FactsAge), ExpiresAfter: positive(d.ExpiresAfter), RetryAfter: positive(d.RetryAfter), RebuildChecked: d.RebuildChecked,
+		FactsAge: durationOrNil(d.FactsAge), ExpiresAfter: durationOrNil(d.ExpiresAfter), RetryAfter: durationOrNil(d.RetryAfter), RebuildChecked: d.RebuildChecked,
 	}
 	for _, n := range d.Needs {
 		out.Needs = append(out.Needs, &acmv1.Need{Action: n.Action, Subject: n.Subject, Parameters: structOf(n.Parameters), ByAcm: n.ByACM, Undo: n.Undo})
@@ -72,8 +79,8 @@ func reasonsOf(rs []decision.Reason) []*acmv1.Reason {
 	var out []*acmv1.Reason
 	for _, r := range rs {
 		sent := &acmv1.Reason{
-			Code: r.Code, Message: r.Message, Details: structOf(r.Details), RetryAfter: positive(r.RetryAfter), Disabled: r.Disabled,
-			Author: acmv1.ReasonAuthor_REASON_AUTHOR_ACM, Subject: sendable(r.Subject),
+			Code: r.Code, Message: r.Message, Details: structOf(r.Details), RetryAfter: durationOrNil(r.RetryAfter), Disabled: r.Disabled,
+			Author: acmv1.ReasonAuthor_REASON_AUTHOR_ACM, Subject: toValidUTF8(r.Subject),
 		}
 		if r.ByPolicy {
 			sent.Author = acmv1.ReasonAuthor_REASON_AUTHOR_POLICY
@@ -91,15 +98,15 @@ func reasonsOf(rs []decision.Reason) []*acmv1.Reason {
 	return out
 }
 
-// positive leaves out what is not set.
-func positive(d time.Duration) *durationpb.Duration {
+// durationOrNil converts a duration. It returns nil unless the duration is positive.
+func durationOrNil(d time.Duration) *durationpb.Duration {
 	if d <= 0 {
 		return nil
 	}
 	return durationpb.New(d)
 }
 
-// structOf gives JSON values as a Struct. What is no JSON is shown as text: details must never cost a decision.
+// structOf converts JSON values to a Struct. Values that are not JSON become a text, because details must never make a decision fail.
 func structOf(values map[string]any) *structpb.Struct {
 	if len(values) == 0 {
 		return nil
@@ -107,14 +114,15 @@ func structOf(values map[string]any) *structpb.Struct {
 	if s, err := structpb.NewStruct(values); err == nil {
 		return s
 	}
-	s, err := viaJSON(values)
+	s, err := structViaJSON(values)
 	if err != nil {
-		return &structpb.Struct{Fields: map[string]*structpb.Value{"text": structpb.NewStringValue(sendable(fmt.Sprint(values)))}}
+		return &structpb.Struct{Fields: map[string]*structpb.Value{"text": structpb.NewStringValue(toValidUTF8(fmt.Sprint(values)))}}
 	}
 	return s
 }
 
-func viaJSON(v any) (*structpb.Struct, error) {
+// structViaJSON converts a value to a Struct by way of its JSON.
+func structViaJSON(v any) (*structpb.Struct, error) {
 	raw, err := json.Marshal(v)
 	if err != nil {
 		return nil, err
@@ -123,7 +131,7 @@ func viaJSON(v any) (*structpb.Struct, error) {
 	return s, s.UnmarshalJSON(raw)
 }
 
-func stampOf(t time.Time) *timestamppb.Timestamp {
+func timestampOrNil(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
 	}

@@ -25,21 +25,21 @@ func (s *Server) Seen() []Seen {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, a := range s.applications {
-		ref, asked := a.reference()
-		all = append(all, Seen{Application: ref, LastRequest: asked, State: a.state.Load(), Facts: a.facts.Snapshot()})
+		ref, lastRequest := a.refAndLastRequest()
+		all = append(all, Seen{Application: ref, LastRequest: lastRequest, State: a.state.Load(), Facts: a.facts.Snapshot()})
 	}
 	for k, h := range s.hubs {
-		if policy, watched := h.operator(); watched && s.applications[k] == nil {
+		if policy, watched := h.operatorPolicy(); watched && s.applications[k] == nil {
 			all = append(all, Seen{Application: decision.ApplicationRef{Cluster: k.cluster, Namespace: k.namespace, Name: k.name, Policy: policy}})
 		}
 	}
 	return all
 }
 
-// Recent are the decisions that this replica keeps.
+// Recent returns the decisions that this replica has cached.
 func (s *Server) Recent() *decisioncache.Decisions { return s.recent }
 
-// AdmitReplica is nil if the caller may read every application, as a replica may; else PermissionDenied.
+// AdmitReplica returns PermissionDenied unless the caller may read every application, as a replica may.
 func (s *Server) AdmitReplica(ctx context.Context) error {
-	return s.allow(namesOf(ctx), "*", "*", false)
+	return s.checkAccess(clientNames(ctx), "*", "*", false)
 }

@@ -23,7 +23,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// answerMargin is kept of a caller's deadline for the way back.
+// answerMargin is the part of a caller's deadline that is reserved for sending the response.
 const answerMargin = 100 * time.Millisecond
 
 // OpenFacts begins to collect the facts of an application. published is called after each publication, and never
@@ -34,33 +34,33 @@ type OpenFacts func(a decision.ApplicationRef, published func(*facts.Snapshot)) 
 type Options struct {
 	Policies contract.Policies
 	Teams    Teams
-	// BundleStatus tells the revision in force of a bundle and what is wrong with its newest content.
+	// BundleStatus returns the revision in force of a bundle, and what is wrong with its newest content.
 	BundleStatus func(policy string) (revision, problem string)
 	Facts        OpenFacts
 	Clock        clock.WithTicker
 	Log          logr.Logger
-	// Decisions takes every decision, for example to write it down.
+	// Decisions receives every decision, for example for the decision log.
 	Decisions contract.Log
 	// Mask lists the facts that explanations leave out.
 	Mask  decisionlog.Mask
 	NewID func() string
-	// Ready tells whether bundles and caches are loaded; before that every call is Unavailable.
+	// Ready reports whether bundles and caches are loaded. Before that, every call is Unavailable.
 	Ready func() bool
-	// Candidate tells how the candidate bundle did for an application. Without a candidate it is nil, or returns nil.
+	// Candidate returns how the candidate bundle compares for an application. Without a candidate it is nil, or returns nil.
 	Candidate func(decision.ApplicationRef) *acmv1.Candidate
 	// Peers are the other replicas; nil: there are none.
 	Peers *peers.Set
 	// Access says who may ask about what; nil: everybody who can connect.
 	Access       Access
 	ExpiresAfter time.Duration
-	BatchBudget  time.Duration
+	BatchTimeout time.Duration
 	// DrainUnseenAfter is as in evaluator.Deps.
 	DrainUnseenAfter time.Duration
 }
 
-// Access is what clients may ask about.
+// Access decides which applications a client may read or evaluate.
 type Access interface {
-	// Check is nil if one of a certificate's names may read the namespace. With evaluate, that name must not be read-only.
+	// Check returns nil if one of a certificate's names may read the namespace. With evaluate, that name must not be read-only.
 	// The error names the client and the namespace, and says what to change.
 	Check(names []string, cluster, namespace string, evaluate bool) error
 }
@@ -76,35 +76,35 @@ type Server struct {
 	recent      *decisioncache.Decisions
 	metrics     *metrics
 	// stopping is done after Drain: streams end, and new calls are refused.
-	stopping context.Context //nolint:containedctx // the server's own life
+	stopping context.Context //nolint:containedctx // it lasts as long as the server
 	drain    context.CancelFunc
 	running  sync.WaitGroup
 
 	mu           sync.Mutex
-	applications map[key]*application
-	hubs         map[key]*hub
+	applications map[applicationKey]*application
+	hubs         map[applicationKey]*hub
 }
 
-// New makes a server; Stop ends it.
+// New creates a server. Stop ends it.
 func New(o Options) *Server {
 	o = withDefaults(o)
-	s := &Server{o: o, subscribers: &subscribers{}, applications: map[key]*application{}, hubs: map[key]*hub{}}
+	s := &Server{o: o, subscribers: &subscribers{}, applications: map[applicationKey]*application{}, hubs: map[applicationKey]*hub{}}
 	s.metrics = newMetrics(s)
 	s.recent = decisioncache.New(o.Mask, decisioncache.MaxBytes)
 	s.log = decisionlog.Tee{s.recent, o.Decisions, s.subscribers, s.metrics}
 	s.stopping, s.drain = context.WithCancel(context.Background())
 	ticker := o.Clock.NewTicker(retireEvery)
-	s.running.Go(func() { s.keepRetiring(ticker) })
+	s.running.Go(func() { s.runRetireLoop(ticker) })
 	return s
 }
 
 func withDefaults(o Options) Options {
 	o.ExpiresAfter = cmp.Or(o.ExpiresAfter, evaluator.DefaultExpiresAfter)
-	o.BatchBudget = cmp.Or(o.BatchBudget, evaluator.DefaultBatchBudget)
+	o.BatchTimeout = cmp.Or(o.BatchTimeout, evaluator.DefaultBatchBudget)
 	return o
 }
 
-// Metrics are the server's metrics, for a registry.
+// Metrics returns the server's metrics, for a registry.
 func (s *Server) Metrics() prometheus.Collector { return s.metrics }
 
 // Drain ends all streams and refuses new calls. Calls under way are still answered.
@@ -114,7 +114,7 @@ func (s *Server) Drain() { s.drain() }
 func (s *Server) Stop() {
 	s.drain()
 	s.running.Wait()
-	for _, a := range s.all() {
+	for _, a := range s.applicationsSnapshot() {
 		a.stop()
 	}
 }
@@ -122,21 +122,24 @@ func (s *Server) Stop() {
 // BundleChanged notifies the applications of a bundle, also those that are only watched.
 // It is the bundle manager's callback.
 func (s *Server) BundleChanged(name string) {
-	s.notify(func(_, policy string) bool { return policy == name })
+	s.notifyBundleChanged(func(_, policy string) bool { return policy == name })
 }
 
-func (s *Server) notify(concerned func(namespace, policy string) bool) {
-	applications := s.all()
+// notifyBundleChanged notifies the applications whose namespace and policy match, including those that are only watched.
+func (s *Server) notifyBundleChanged(matches func(namespace, policy string) bool) {
+	applications := s.applicationsSnapshot()
 	for _, a := range applications {
-		if ref, _ := a.reference(); concerned(ref.Namespace, ref.Policy) {
+		ref, _ := a.refAndLastRequest()
+		if matches(ref.Namespace, ref.Policy) {
 			a.evaluator.BundleChanged()
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for k, h := range s.hubs {
-		if applications[k] == nil && h.watches(func(policy string) bool { return concerned(k.namespace, policy) }) {
-			h.send(evaluator.CauseBundle)
+		onlyWatched := applications[k] == nil
+		if onlyWatched && h.hasWatcherOf(func(policy string) bool { return matches(k.namespace, policy) }) {
+			h.notifyWatchers(evaluator.CauseBundle)
 		}
 	}
 }
@@ -147,7 +150,7 @@ func (s *Server) notify(concerned func(namespace, policy string) bool) {
 //   - InvalidArgument: the request names no application, or has a name that Kubernetes would not take.
 //   - PermissionDenied: the client may not ask about the application.
 func (s *Server) Evaluate(ctx context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-	if err := s.admit(ctx, r.GetApplication(), true); err != nil {
+	if err := s.admitCall(ctx, r.GetApplication(), true); err != nil {
 		return nil, err
 	}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -156,8 +159,8 @@ func (s *Server) Evaluate(ctx context.Context, r *acmv1.EvaluateRequest) (*acmv1
 		defer cancel()
 	}
 	state := StateOf(r)
-	a := s.open(state)
-	a.requested(state.Application, s.o.Clock.Now())
+	a := s.applicationForRequest(state)
+	a.recordRequest(state.Application, s.o.Clock.Now())
 	answer := a.evaluator.Evaluate(ctx, state)
 	a.state.Store(state)
 	// Read last: the bundle may have changed meanwhile, and the answer must not contradict the stream.
@@ -165,7 +168,9 @@ func (s *Server) Evaluate(ctx context.Context, r *acmv1.EvaluateRequest) (*acmv1
 	return ResponseOf(answer, problem), nil
 }
 
-func (s *Server) admit(ctx context.Context, a *acmv1.Application, evaluate bool) error {
+// admitCall returns an error if the server is loading or stopping, a name is invalid, or the client lacks access to the application.
+// evaluate is true for calls that only operators may make.
+func (s *Server) admitCall(ctx context.Context, a *acmv1.Application, evaluate bool) error {
 	if !s.o.Ready() {
 		return status.Error(codes.Unavailable, "bundles and caches are not loaded yet")
 	}
@@ -175,7 +180,7 @@ func (s *Server) admit(ctx context.Context, a *acmv1.Application, evaluate bool)
 	if err := checkNames(a); err != nil {
 		return err
 	}
-	return s.allow(namesOf(ctx), a.GetCluster(), a.GetNamespace(), evaluate)
+	return s.checkAccess(clientNames(ctx), a.GetCluster(), a.GetNamespace(), evaluate)
 }
 
 // errStopping makes the caller try another replica.
@@ -183,22 +188,23 @@ var errStopping = status.Error(codes.Unavailable, "the ACM is stopping")
 
 // Watch streams the bundle's status, then the notifications of all replicas, until the caller leaves or the server stops.
 func (s *Server) Watch(r *acmv1.WatchRequest, stream acmv1.ClusterManagerService_WatchServer) error {
-	if err := s.admit(stream.Context(), r.GetApplication(), false); err != nil {
+	if err := s.admitCall(stream.Context(), r.GetApplication(), false); err != nil {
 		return err
 	}
 	ref := applicationOf(r.GetApplication())
-	// A peer passes on the streams of readers too.
-	operator := !peers.Forwarded(stream.Context()) && s.allow(namesOf(stream.Context()), ref.Cluster, ref.Namespace, true) == nil
-	// A reader must not make previews wait, here or at the peers.
-	r.ReportsForPreview = r.GetReportsForPreview() && (operator || peers.Forwarded(stream.Context()))
-	notifications, leave := s.join(ref, operator, r.GetReportsForPreview())
+	forwarded := peers.Forwarded(stream.Context())
+	// A peer also forwards the streams of read-only clients, so a forwarded stream never counts as an operator's.
+	isOperator := !forwarded && s.checkAccess(clientNames(stream.Context()), ref.Cluster, ref.Namespace, true) == nil
+	// A read-only client must not make previews wait, here or at the peers.
+	r.ReportsForPreview = r.GetReportsForPreview() && (isOperator || forwarded)
+	notifications, leave := s.addWatcher(ref, isOperator, r.GetReportsForPreview())
 	defer leave()
-	tell := func(cause string) error {
+	send := func(cause string) error {
 		_, problem := s.bundleStatus(ref)
 		return stream.Send(&acmv1.WatchResponse{Cause: cause, BundleError: proto.String(acmv1.CutBundleError(problem))})
 	}
 	// The first message tells the caller that it is subscribed.
-	if err := tell(""); err != nil {
+	if err := send(""); err != nil {
 		return err
 	}
 	remote := s.notificationsOfPeers(stream.Context(), r)
@@ -216,7 +222,7 @@ func (s *Server) Watch(r *acmv1.WatchRequest, stream acmv1.ClusterManagerService
 		if cause == "" { // the first message of a peer's stream
 			continue
 		}
-		if err := tell(cause); err != nil {
+		if err := send(cause); err != nil {
 			return err
 		}
 	}

@@ -132,7 +132,7 @@ func TestCallsBeforeEverythingIsLoadedAreUnavailableAndHealthSaysSo(t *testing.T
 	require.NoError(t, err)
 	_, err = stream.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err))
-	require.Empty(t, w.server.all(), "no collector starts before anything can be decided")
+	require.Empty(t, w.server.applicationsSnapshot(), "no collector starts before anything can be decided")
 
 	check := healthpb.NewHealthClient(w.conn)
 	for _, service := range []string{"", "acm.v1.ClusterManagerService", "acm.v1.InspectService"} {
@@ -355,7 +355,7 @@ func TestWhyANewBundleIsRefusedIsToldWhetherOrNotAnythingIsAsked(t *testing.T) {
 	w.server.BundleChanged("other")
 	w.server.BundleChanged("test")
 	require.Empty(t, told(evaluator.CauseBundle))
-	require.Empty(t, w.server.all(), "an application that nobody asks about has no collectors")
+	require.Empty(t, w.server.applicationsSnapshot(), "an application that nobody asks about has no collectors")
 
 	require.Empty(t, w.evaluate(request(1)).GetBundleError())
 	problem.Store("test/policy.rego:4: " + strings.Repeat("ä", acmv1.MaxBundleError))
@@ -376,7 +376,7 @@ func TestInspectShowsAnIdleApplication(t *testing.T) {
 	require.NoError(t, err)
 	_, err = stream.Recv()
 	require.NoError(t, err)
-	require.Empty(t, w.server.all(), "its operator only watches it")
+	require.Empty(t, w.server.applicationsSnapshot(), "its operator only watches it")
 	got, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: application})
 	require.NoError(t, err)
 	require.Equal(t, application.GetName(), got.GetStatus().GetApplication().GetName())
@@ -501,7 +501,7 @@ func TestManyApplicationsAtOnceDoNotDisturbEachOther(t *testing.T) {
 	for range 50 {
 		require.NoError(t, <-failed)
 	}
-	require.Len(t, w.server.all(), 10)
+	require.Len(t, w.server.applicationsSnapshot(), 10)
 }
 
 // Who watches hears of the change at once. An answer that comes after it must not take that back.

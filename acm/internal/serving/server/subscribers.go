@@ -9,7 +9,7 @@ import (
 // subscriberBuffer is how many decisions a slow reader may be behind before it misses some.
 const subscriberBuffer = 256
 
-// subscribers are the readers of WatchDecisions. A decision never waits for them.
+// subscribers are the clients of WatchDecisions. A decision never waits for them.
 type subscribers struct {
 	mu   sync.Mutex
 	open map[chan contract.Entry]bool
@@ -27,7 +27,7 @@ func (s *subscribers) Decided(e contract.Entry) {
 	}
 }
 
-func (s *subscribers) join() chan contract.Entry {
+func (s *subscribers) addSubscriber() chan contract.Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.open == nil {
@@ -38,7 +38,7 @@ func (s *subscribers) join() chan contract.Entry {
 	return c
 }
 
-func (s *subscribers) leave(c chan contract.Entry) {
+func (s *subscribers) removeSubscriber(c chan contract.Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.open, c)

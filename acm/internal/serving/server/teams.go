@@ -14,12 +14,12 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// maxProblems of a Policy are told at once.
+// maxProblems is how many problems, and how many warnings, CheckPolicy returns.
 const maxProblems = 10
 
-// Teams are the Policy objects.
+// Teams gives access to the teams' Policy objects.
 type Teams interface {
-	// Resolve gives the key under which Options.Policies has what a name means in a namespace.
+	// Resolve returns the key in Options.Policies for a policy name in a namespace.
 	Resolve(namespace, name string) string
 	Check(context.Context, *v1alpha1.Policy) (problems, warnings bundle.Problems)
 	Report(context.Context, *acmv1.GetPolicyRequest) (*acmv1.GetPolicyResponse, error)
@@ -28,7 +28,7 @@ type Teams interface {
 	RunAction(context.Context, decision.ApplicationRef, *v1alpha1.ActionRecord) (answer string, _ error)
 }
 
-// Resolve gives the key of a policy: that of the namespace's Policy, else the name of a bundle.
+// Resolve returns the key of a policy: that of the namespace's Policy if there is one, or else the name of a bundle.
 func (s *Server) Resolve(namespace, name string) string {
 	if s.o.Teams == nil {
 		return name
@@ -36,7 +36,7 @@ func (s *Server) Resolve(namespace, name string) string {
 	return s.o.Teams.Resolve(namespace, name)
 }
 
-// PoliciesIn are the policies as one namespace names them.
+// PoliciesIn returns the policies by the names that they have in one namespace.
 func (s *Server) PoliciesIn(namespace string) contract.Policies { return policiesIn{s, namespace} }
 
 type policiesIn struct {
@@ -44,7 +44,7 @@ type policiesIn struct {
 	namespace string
 }
 
-// Policy looks in the namespace first.
+// Policy returns the namespace's Policy of that name, or else the bundle.
 func (p policiesIn) Policy(name string) (contract.Policy, *decision.SystemError) {
 	return p.server.o.Policies.Policy(p.server.Resolve(p.namespace, name))
 }
@@ -53,49 +53,51 @@ func (s *Server) bundleStatus(a decision.ApplicationRef) (revision, problem stri
 	return s.o.BundleStatus(s.Resolve(a.Namespace, a.Policy))
 }
 
-// PolicyChanged is BundleChanged for a Policy. The collectors of its applications follow at once.
+// PolicyChanged is BundleChanged for a Policy. It also reconfigures the collectors of the Policy's applications at once.
 func (s *Server) PolicyChanged(namespace, name string) {
-	for _, a := range s.all() {
-		if ref, _ := a.reference(); ref.Namespace == namespace && ref.Policy == name {
+	for _, a := range s.applicationsSnapshot() {
+		ref, _ := a.refAndLastRequest()
+		if ref.Namespace == namespace && ref.Policy == name {
 			a.evaluator.Follow(name)
 		}
 	}
-	s.notify(func(in, policy string) bool { return in == namespace && policy == name })
+	s.notifyBundleChanged(func(in, policy string) bool { return in == namespace && policy == name })
 }
 
 // FloorChanged notifies all applications.
-func (s *Server) FloorChanged() { s.notify(func(string, string) bool { return true }) }
+func (s *Server) FloorChanged() { s.notifyBundleChanged(func(string, string) bool { return true }) }
 
-// policyService is for operators only: its calls make the ACM connect where a Policy says.
+// policyService checks Policies and reports on them. Only operators may call it, because its calls make the ACM connect to the
+// addresses in a Policy.
 type policyService struct {
 	acmv1.UnimplementedPolicyServiceServer
 	server *Server
 }
 
-// CheckPolicy finds the mistakes of a Policy.
+// CheckPolicy returns the problems and warnings of a Policy.
 func (p policyService) CheckPolicy(ctx context.Context, r *acmv1.CheckPolicyRequest) (*acmv1.CheckPolicyResponse, error) {
 	object := &v1alpha1.Policy{}
 	if err := json.Unmarshal(r.GetObject(), object); err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "object: %v; want a Policy as JSON", err)
 	}
 	object.Namespace = r.GetNamespace()
-	if err := p.server.admit(ctx, &acmv1.Application{Cluster: r.GetCluster(), Namespace: object.Namespace, Name: object.Name}, true); err != nil {
+	if err := p.server.admitCall(ctx, &acmv1.Application{Cluster: r.GetCluster(), Namespace: object.Namespace, Name: object.Name}, true); err != nil {
 		return nil, err
 	}
 	problems, warnings := p.server.o.Teams.Check(ctx, object)
-	return &acmv1.CheckPolicyResponse{Problems: linesOf(problems), Warnings: linesOf(warnings)}, nil
+	return &acmv1.CheckPolicyResponse{Problems: problemLines(problems), Warnings: problemLines(warnings)}, nil
 }
 
-func linesOf(all bundle.Problems) (lines []string) {
+func problemLines(all bundle.Problems) (lines []string) {
 	for _, p := range all[:min(len(all), maxProblems)] {
 		lines = append(lines, acmv1.CutBundleError(p.String()))
 	}
 	return lines
 }
 
-// GetPolicy says how a Policy stands.
+// GetPolicy returns the state of a Policy, for its status.
 func (p policyService) GetPolicy(ctx context.Context, r *acmv1.GetPolicyRequest) (*acmv1.GetPolicyResponse, error) {
-	if err := p.server.admit(ctx, &acmv1.Application{Cluster: r.GetCluster(), Namespace: r.GetNamespace(), Name: r.GetName()}, true); err != nil {
+	if err := p.server.admitCall(ctx, &acmv1.Application{Cluster: r.GetCluster(), Namespace: r.GetNamespace(), Name: r.GetName()}, true); err != nil {
 		return nil, err
 	}
 	if len(r.GetSets()) > v1alpha1.MaxPolicySets {
@@ -109,9 +111,9 @@ func (p policyService) GetPolicy(ctx context.Context, r *acmv1.GetPolicyRequest)
 	return p.server.o.Teams.Report(ctx, r)
 }
 
-// GetMembers asks the members of an application.
+// GetMembers queries the members of an application. With record, it returns a recording of their replies instead.
 func (p policyService) GetMembers(ctx context.Context, r *acmv1.GetMembersRequest) (*acmv1.GetMembersResponse, error) {
-	if err := p.server.admit(ctx, r.GetApplication(), true); err != nil {
+	if err := p.server.admitCall(ctx, r.GetApplication(), true); err != nil {
 		return nil, err
 	}
 	if r.GetRecord() {

@@ -39,11 +39,11 @@ const (
 	OldImage = "example.com/store:1.4"
 	// NewImage is that in revision r2.
 	NewImage = "example.com/store:1.5"
-	// budget is generous, for a busy machine.
-	budget = 2 * time.Second
+	// evaluationCPULimit is generous, for a busy machine.
+	evaluationCPULimit = 2 * time.Second
 )
 
-// Bundle keeps a majority of voters, and has one test.
+// Bundle returns a bundle that keeps a majority of voters, and has one test.
 func Bundle() bundletest.Files {
 	return bundletest.Files{
 		".manifest": `{"roots": ["apps/store", "apps/store_test"], "rego_version": 1, "metadata": {"assent": {"contract": "v1",
@@ -85,21 +85,21 @@ type ACM struct {
 
 	t      testing.TB
 	dir    string
-	stores sync.Map // name of the application -> source
+	stores sync.Map // name of the application -> fakeFacts
 }
 
 var (
 	ids atomic.Uint64
 )
 
-// source is an application's facts without collectors.
-type source struct{ *facts.Store }
+// fakeFacts are an application's facts without collectors.
+type fakeFacts struct{ *facts.Store }
 
 // Configure starts nothing.
-func (source) Configure(contract.Manifest) {}
+func (fakeFacts) Configure(contract.Manifest) {}
 
-// Refresh finds the members as they were. Its time must be later than the request's, which may be of the same microsecond.
-func (s source) Refresh() {
+// Refresh reports the members as unchanged. Its time must be later than the request's, which may be of the same microsecond.
+func (s fakeFacts) Refresh() {
 	now := decision.Unix(time.Now().Add(time.Millisecond))
 	s.Apply(facts.Changes{At: now, Reports: []facts.Report{{Collector: "etcd", OK: true, AsOf: now, Facts: &facts.Facts{}}}})
 }
@@ -110,14 +110,15 @@ func Start(t testing.TB, o Options) *ACM {
 	l, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	a := &ACM{t: t, Gate: bundle.Gate{Library: l, Build: func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
-		return engine.New(ctx, b, budget)
+		return engine.New(ctx, b, evaluationCPULimit)
 	}}}
-	a.dir, a.Bundles = a.load(o.Files)
+	a.dir, a.Bundles = a.loadBundle(o.Files)
 	var decided decisionlog.Tee
 	if o.Candidate != nil {
-		_, candidates := a.load(o.Candidate)
+		_, candidates := a.loadBundle(o.Candidate)
 		compare := shadow.New(candidates, clock.RealClock{}, logr.Discard())
-		decided, a.Candidate = append(decided, compare), compare.Candidate
+		decided = append(decided, compare)
+		a.Candidate = compare.Candidate
 		ended := make(chan error, 1)
 		go func() { ended <- compare.Run(t.Context()) }()
 		t.Cleanup(func() { require.NoError(t, <-ended) })
@@ -125,16 +126,16 @@ func Start(t testing.TB, o Options) *ACM {
 	a.Server = server.New(server.Options{
 		Policies: a.Bundles, BundleStatus: a.Bundles.StatusOf, Clock: clock.RealClock{}, Decisions: decided, Candidate: a.Candidate,
 		Facts: func(ref decision.ApplicationRef, _ func(*facts.Snapshot)) (contract.Facts, func()) {
-			return a.source(ref.Name), func() {}
+			return a.factsOf(ref.Name), func() {}
 		},
-		NewID: func() string { return fmt.Sprint("d", ids.Add(1)) }, Ready: func() bool { return true }, BatchBudget: time.Minute,
+		NewID: func() string { return fmt.Sprint("d", ids.Add(1)) }, Ready: func() bool { return true }, BatchTimeout: time.Minute,
 		Mask: decisionlog.MaskOf(o.Mask), Peers: o.Peers, Access: o.Access,
 	})
 	t.Cleanup(a.Server.Stop)
 	return a
 }
 
-func (a *ACM) load(more bundletest.Files) (string, *bundle.Manager) {
+func (a *ACM) loadBundle(more bundletest.Files) (string, *bundle.Manager) {
 	dir := a.t.TempDir()
 	bundletest.Write(a.t, dir, Policy, Bundle().With(more))
 	m := bundle.NewManager(bundle.Options{Dir: dir, Gate: a.Gate, Clock: clock.RealClock{}, Log: logr.Discard()})
@@ -150,15 +151,15 @@ func (a *ACM) Edit(files bundletest.Files) {
 	require.NoError(a.t, a.Bundles.Scan(a.t.Context(), true))
 }
 
-func (a *ACM) source(name string) source {
-	s, _ := a.stores.LoadOrStore(name, source{facts.NewStore(func(*facts.Snapshot) {})})
-	return s.(source)
+func (a *ACM) factsOf(name string) fakeFacts {
+	s, _ := a.stores.LoadOrStore(name, fakeFacts{facts.NewStore(func(*facts.Snapshot) {})})
+	return s.(fakeFacts)
 }
 
 // Cluster is an application's state: pods in three zones, up to ten on a node. Pod 0 leads.
 type Cluster struct {
 	Pods int
-	// Unhealthy are Ready pods whose members are not well. Updated have revision r2, and all others r1.
+	// Unhealthy are Ready pods whose members are not healthy. Updated have revision r2, and all others r1.
 	Unhealthy, Updated []int
 	// Unknown has the error of each member that does not answer.
 	Unknown map[int]string
@@ -173,15 +174,16 @@ func (a *ACM) Publish(name string, c Cluster) {
 	changes := facts.Changes{At: now, Pods: map[string]*facts.Pod{}, Nodes: map[string]*facts.Node{}}
 	members := map[string]*facts.Member{}
 	for i := range c.Pods {
-		pod, zone := fmt.Sprintf("%s-%d", name, i), fmt.Sprintf("zone-%c", 'a'+i%zones)
+		pod := fmt.Sprintf("%s-%d", name, i)
+		zone := fmt.Sprintf("zone-%c", 'a'+i%zones)
 		node := fmt.Sprintf("node-%c%d", 'a'+i%zones, 1+i/zones/perNode)
 		changes.Nodes[node] = &facts.Node{Ready: true, Schedulable: true, Zone: zone, Maintenance: "none"}
 		changes.Pods[pod] = &facts.Pod{Set: name, Index: i, Revision: "r1", Node: node, Zone: zone, Phase: "Running", Ready: true, Available: true}
 		if slices.Contains(c.Updated, i) {
 			changes.Pods[pod].Revision = "r2"
 		}
-		well := !slices.Contains(c.Unhealthy, i)
-		members[pod] = &facts.Member{Role: facts.RoleFollower, Voter: new(true), Healthy: &well, CaughtUp: &well, Unknown: map[string]string{}}
+		healthy := !slices.Contains(c.Unhealthy, i)
+		members[pod] = &facts.Member{Role: facts.RoleFollower, Voter: new(true), Healthy: &healthy, CaughtUp: &healthy, Unknown: map[string]string{}}
 	}
 	for i, why := range c.Unknown {
 		members[fmt.Sprintf("%s-%d", name, i)] = &facts.Member{Voter: new(true), Unknown: map[string]string{"healthy": why, "caught_up": why}}
@@ -191,15 +193,16 @@ func (a *ACM) Publish(name string, c Cluster) {
 		{Collector: facts.Kubernetes, OK: true, AsOf: now - FactsAge.Seconds()},
 		{Collector: "etcd", OK: true, AsOf: now, Facts: &facts.Facts{Replace: true, Members: members, Raw: c.Raw}},
 	}
-	a.source(name).Apply(changes)
+	a.factsOf(name).Apply(changes)
 }
 
-// Application names one of namespace shop.
+// Application returns a reference to an application in the namespace shop.
 func Application(name string) *acmv1.Application {
 	return &acmv1.Application{Namespace: "shop", Name: name, Policy: Policy}
 }
 
-// Update asks as an operator does during a rolling update of a set of that many pods, in which the given pods still wait.
+// Update sends the request of a rolling update for a set of that many pods, in which the given indices still wait. It returns the
+// decisions.
 func (a *ACM) Update(name string, pods int32, waiting ...int32) []*acmv1.Decision {
 	a.t.Helper()
 	all := []*acmv1.IndexRange{{Last: pods - 1}}
@@ -208,7 +211,8 @@ func (a *ACM) Update(name string, pods int32, waiting ...int32) []*acmv1.Decisio
 		Sets: []*acmv1.PodSet{{Name: name, MaxUnavailable: 1, Revision: "r2", Wanted: all, EverAvailable: all}}, ApplicationMaxUnavailable: 1,
 		Images: map[string]*acmv1.Images{"r1": {ByContainer: map[string]string{"main": OldImage}}, "r2": {ByContainer: map[string]string{"main": NewImage}}},
 	}
-	operation, left := name+"-update", int32(len(waiting))
+	operation := name + "-update"
+	left := int32(len(waiting))
 	if left > 0 {
 		r.Operations = []*acmv1.OperationSummary{{Name: operation, Type: acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, Total: pods, Done: pods - left, Waiting: left}}
 	}
@@ -221,7 +225,9 @@ func (a *ACM) Update(name string, pods int32, waiting ...int32) []*acmv1.Decisio
 	}
 	answer, err := a.Server.Evaluate(a.t.Context(), r)
 	require.NoError(a.t, err)
-	if d := answer.GetDecisions(); len(d) > 0 && len(d[0].GetReasons()) > 0 && d[0].GetReasons()[0].GetCode() == decision.CodeFactsBehind {
+	d := answer.GetDecisions()
+	hasReason := len(d) > 0 && len(d[0].GetReasons()) > 0
+	if hasReason && d[0].GetReasons()[0].GetCode() == decision.CodeFactsBehind {
 		answer, err = a.Server.Evaluate(a.t.Context(), r) // Refresh has run meanwhile
 		require.NoError(a.t, err)
 	}

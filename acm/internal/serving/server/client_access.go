@@ -10,8 +10,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// allow is nil, or PermissionDenied with what to change.
-func (s *Server) allow(names []string, cluster, namespace string, evaluate bool) error {
+// checkAccess returns PermissionDenied, with what to change, unless a client with these names may read the namespace. With evaluate,
+// the client must also not be read-only.
+func (s *Server) checkAccess(names []string, cluster, namespace string, evaluate bool) error {
 	if s.o.Access == nil {
 		return nil
 	}
@@ -21,17 +22,17 @@ func (s *Server) allow(names []string, cluster, namespace string, evaluate bool)
 	return nil
 }
 
-// namesOf gives every name in the certificate that the caller has shown; none without TLS.
-func namesOf(ctx context.Context) []string {
+// clientNames returns every name in the caller's certificate. It returns none without TLS.
+func clientNames(ctx context.Context) []string {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
 		return nil
 	}
-	shown, ok := p.AuthInfo.(credentials.TLSInfo)
-	if !ok || len(shown.State.PeerCertificates) == 0 {
+	tlsInfo, ok := p.AuthInfo.(credentials.TLSInfo)
+	if !ok || len(tlsInfo.State.PeerCertificates) == 0 {
 		return nil
 	}
-	c := shown.State.PeerCertificates[0]
+	c := tlsInfo.State.PeerCertificates[0]
 	names := slices.Concat(c.DNSNames, c.EmailAddresses)
 	for _, u := range c.URIs {
 		names = append(names, u.String())
