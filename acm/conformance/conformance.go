@@ -1,4 +1,4 @@
-// Package conformance tells whether an Application Cluster Manager, of whatever team and in whatever language, keeps the rules
+// Package conformance tests whether an Application Cluster Manager, of any team and in any language, keeps the rules
 // of the protocol (proto/acm/v1) that Assent's operator relies on. A Go test runs it:
 //
 //	func TestOurACM(t *testing.T) {
@@ -23,7 +23,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// Pods is how many an application of the suite has.
+// Pods is the number of pods in each application of the suite.
 const Pods = 9
 
 // Target is the ACM under test.
@@ -32,11 +32,11 @@ type Target struct {
 	Address string
 	// Credentials of an operator that may ask about every application; nil: a plain connection.
 	Credentials credentials.TransportCredentials
-	// Decide lets the policy of an application give this verdict, VERDICT_APPROVE, VERDICT_DEFER or VERDICT_DENY, to every
-	// question from now on, and returns once it does. It is first called before anything is asked about the application, which has
-	// one set of its own name and nine pods, NAME-0 to NAME-8, all available for long.
+	// Decide makes the policy of an application give this verdict, VERDICT_APPROVE, VERDICT_DEFER or VERDICT_DENY, to every
+	// step from now on, and returns once it does. It is first called before any request about the application. The application has
+	// one set of the same name and nine pods, NAME-0 to NAME-8, which have all been available for a long time.
 	Decide func(*acmv1.Application, acmv1.Verdict) error
-	// Restart ends the ACM at once, as a crash does, and starts it again. Without it that rule is not tried.
+	// Restart ends the ACM at once, as a crash does, and starts it again. If it is nil, the rule about restarts is not tested.
 	Restart func() error
 }
 
@@ -47,32 +47,32 @@ type rule struct {
 	why string
 	// policy is the verdict that the policy of the rule's application gives.
 	policy acmv1.Verdict
-	// check speaks for an operator of a new application.
+	// check tests the rule, as the operator of a new application.
 	check func(context.Context, *operator) error
 }
 
-func (r rule) try(ctx context.Context, s *suite) error {
-	o, err := s.begin(r.policy)
+func (r rule) checkInNewApplication(ctx context.Context, s *suite) error {
+	o, err := s.newOperator(r.policy)
 	if err != nil {
 		return err
 	}
 	return r.check(ctx, o)
 }
 
-// suite is one run.
+// suite is the state of one call of Run.
 type suite struct {
 	Target
 	acm   acmv1.ClusterManagerServiceClient
 	clock clock.Clock
-	// run is new in each run: an ACM may remember the applications of the last one.
+	// run makes the applications' names unique, because an ACM may remember those of the last run.
 	run          int64
 	applications int
 }
 
-// Run tries every rule in a subtest of its name.
+// Run tests every rule in a subtest of its name.
 func Run(t *testing.T, target Target) {
 	t.Helper()
-	s, closeAll, err := open(target)
+	s, closeAll, err := newSuite(target)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,22 +80,22 @@ func Run(t *testing.T, target Target) {
 	for _, r := range retired {
 		t.Logf("%s is no longer needed: %s", r.name, r.why)
 	}
-	for _, r := range s.rules() {
+	for _, r := range s.allRules() {
 		t.Run(r.name, func(t *testing.T) {
-			if err := r.try(t.Context(), s); err != nil {
+			if err := r.checkInNewApplication(t.Context(), s); err != nil {
 				t.Errorf("%v\nwhy it matters: %s", err, r.why)
 			}
 		})
 	}
 }
 
-func open(target Target) (*suite, func(), error) {
-	shown := cmp.Or(target.Credentials, insecure.NewCredentials())
-	conn, err := grpc.NewClient(target.Address, append(transport.DialOptions(), grpc.WithTransportCredentials(shown))...)
+func newSuite(target Target) (*suite, func(), error) {
+	creds := cmp.Or(target.Credentials, insecure.NewCredentials())
+	conn, err := grpc.NewClient(target.Address, append(transport.DialOptions(), grpc.WithTransportCredentials(creds))...)
 	if err != nil {
 		return nil, nil, fmt.Errorf("Target.Address is %q, want HOST:PORT: %w", target.Address, err)
 	}
-	system := clock.RealClock{}
-	s := &suite{Target: target, acm: acmv1.NewClusterManagerServiceClient(conn), clock: system, run: system.Now().UnixNano()}
+	realClock := clock.RealClock{}
+	s := &suite{Target: target, acm: acmv1.NewClusterManagerServiceClient(conn), clock: realClock, run: realClock.Now().UnixNano()}
 	return s, func() { _ = conn.Close() }, nil
 }

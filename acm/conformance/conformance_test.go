@@ -179,7 +179,7 @@ An ACM that keeps them still passes.
 func TestReferencePage(t *testing.T) {
 	const file, row = "../../docs/reference/conformance.md", "| `%s` | %s |\n"
 	var required, optional strings.Builder
-	for _, r := range (&suite{Target: Target{Restart: func() error { return nil }}}).rules() {
+	for _, r := range (&suite{Target: Target{Restart: func() error { return nil }}}).allRules() {
 		fmt.Fprintf(&required, row, r.name, r.why)
 	}
 	for _, r := range retired {
@@ -233,7 +233,7 @@ func TestAnACMThatBreaksARuleIsFound(t *testing.T) {
 		"forgets what is held": {spoiled(func(r *acmv1.EvaluateRequest) { r.Holding, r.Caps = nil, nil }, nil),
 			"WhatTheOperatorHoldsCounts", "though the operator holds an approval of another pod"},
 		"lets unknown outcomes expire": {spoiled(func(r *acmv1.EvaluateRequest) {
-			if len(r.GetHolding()) > 0 && held.Add(1) > insist { // the suite asks so often before it waits
+			if len(r.GetHolding()) > 0 && held.Add(1) > refusalAttempts { // the suite asks so often before it waits
 				r.Holding, r.Caps = nil, nil
 			}
 		}, nil), "AnActOfUnknownOutcomeDoesNotExpire", "also after the approval expired"},
@@ -276,13 +276,13 @@ func TestAnACMThatBreaksARuleIsFound(t *testing.T) {
 		"has gRPC's own limits": {grpc.MaxRecvMsgSize(4 << 20), "ALargeApplicationFits", "larger than max"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, closeAll, err := open(serve(t, c.option))
+			s, closeAll, err := newSuite(serve(t, c.option))
 			require.NoError(t, err)
 			defer closeAll()
-			rules := s.rules()
+			rules := s.allRules()
 			at := slices.IndexFunc(rules, func(r rule) bool { return r.name == c.rule })
 			require.GreaterOrEqual(t, at, 0, c.rule)
-			require.ErrorContains(t, rules[at].try(t.Context(), s), c.want)
+			require.ErrorContains(t, rules[at].checkInNewApplication(t.Context(), s), c.want)
 		})
 	}
 }

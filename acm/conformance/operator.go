@@ -15,53 +15,53 @@ import (
 )
 
 const (
-	// answerWithin is generous: an operator waits two seconds unless told otherwise.
-	answerWithin = 10 * time.Second
-	// patience is how long an ACM may defer what its policy approves, for example until facts are collected.
-	patience = 30 * time.Second
-	again    = 20 * time.Millisecond
-	// insist is how often a step is asked for that must not be approved.
-	insist = 5
+	// answerTimeout is generous: an operator waits two seconds by default.
+	answerTimeout = 10 * time.Second
+	// approvalTimeout is how long an ACM may defer what its policy approves, for example until facts are collected.
+	approvalTimeout = 30 * time.Second
+	pollInterval    = 20 * time.Millisecond
+	// refusalAttempts is how often a step that must not be approved is requested.
+	refusalAttempts = 5
 )
 
-// operator speaks about one application in one session, and finds in every answer what no operator could use.
+// operator sends an operator's requests for one application in one session. It checks that every answer is valid.
 type operator struct {
 	*suite
 	application *acmv1.Application
 	session     *acmv1.Session
 	number      uint64
 	holding     []*acmv1.Holding
-	// sent is when the last request was.
-	sent time.Time
+	// lastSent is when the last request was sent.
+	lastSent time.Time
 }
 
-// begin has the policy of a new application give the verdict, and a session that is old enough for any ACM.
-func (s *suite) begin(v acmv1.Verdict) (*operator, error) {
+// newOperator returns the operator of a new application whose policy gives the verdict. Its session is old enough for any ACM.
+func (s *suite) newOperator(v acmv1.Verdict) (*operator, error) {
 	s.applications++
 	name := fmt.Sprintf("conformance-%s-%d", strconv.FormatInt(s.run, 36), s.applications)
 	o := &operator{suite: s, application: &acmv1.Application{Cluster: "conformance", Namespace: "default", Name: name, Policy: name}}
 	o.session = &acmv1.Session{Id: name + "-1", Term: 1, Age: durationpb.New(time.Hour)}
-	return o, o.decide(v)
+	return o, o.setVerdict(v)
 }
 
-// decide has the policy of the application give the verdict from now on.
-func (o *operator) decide(v acmv1.Verdict) error {
+// setVerdict makes the application's policy give the verdict from now on.
+func (o *operator) setVerdict(v acmv1.Verdict) error {
 	if err := o.Decide(o.application, v); err != nil {
 		return fmt.Errorf("Target.Decide: %w", err)
 	}
 	return nil
 }
 
-// next is the operator that leads after this one and knows nothing of it.
-func (o *operator) next() *operator {
+// nextLeader returns the operator of the next leadership term, which knows nothing of this one.
+func (o *operator) nextLeader() *operator {
 	term := o.session.Term + 1
 	return &operator{suite: o.suite, application: o.application, session: &acmv1.Session{
 		Id: fmt.Sprintf("%s-%d", o.application.Name, term), Term: term, Age: durationpb.New(0),
 	}}
 }
 
-// step is a waiting instance.
-func (o *operator) step(kind acmv1.OperationType, stage acmv1.Stage, index int32) *acmv1.Instance {
+// waitingStep returns an instance in the state Waiting.
+func (o *operator) waitingStep(kind acmv1.OperationType, stage acmv1.Stage, index int32) *acmv1.Instance {
 	return &acmv1.Instance{
 		CapUnit:   fmt.Sprint(index),
 		Operation: o.application.Name + "-" + kind.Code(), Type: kind, Stage: stage, State: acmv1.InstanceState_INSTANCE_STATE_WAITING,
@@ -70,15 +70,17 @@ func (o *operator) step(kind acmv1.OperationType, stage acmv1.Stage, index int32
 	}
 }
 
-// update is the first step of a rolling update: the pod goes.
-func (o *operator) update(index int32) *acmv1.Instance {
-	i := o.step(acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, acmv1.Stage_STAGE_REMOVE, index)
-	i.Cause, i.RevisionFrom, i.RevisionTo = "rollout", "r1", "r2"
+// updateStep returns the step of a rolling update that removes the pod.
+func (o *operator) updateStep(index int32) *acmv1.Instance {
+	i := o.waitingStep(acmv1.OperationType_OPERATION_TYPE_DEPLOYMENT, acmv1.Stage_STAGE_REMOVE, index)
+	i.Cause = "rollout"
+	i.RevisionFrom = "r1"
+	i.RevisionTo = "r2"
 	return i
 }
 
-// request is the next one. One pod of the application may be unavailable.
-func (o *operator) request(instances ...*acmv1.Instance) *acmv1.EvaluateRequest {
+// nextRequest builds a request with the next number. It allows one unavailable pod.
+func (o *operator) nextRequest(instances ...*acmv1.Instance) *acmv1.EvaluateRequest {
 	o.number++
 	all := []*acmv1.IndexRange{{First: 0, Last: Pods - 1}}
 	r := &acmv1.EvaluateRequest{
@@ -106,15 +108,16 @@ func (o *operator) request(instances ...*acmv1.Instance) *acmv1.EvaluateRequest 
 			taken = append(taken, i.CapUnit)
 		}
 	}
-	r.Caps, r.History = []*acmv1.Cap{{Limit: 1, Taken: taken}, {Set: o.application.Name, Limit: 1, Taken: taken}}, &acmv1.History{}
+	r.Caps = []*acmv1.Cap{{Limit: 1, Taken: taken}, {Set: o.application.Name, Limit: 1, Taken: taken}}
+	r.History = &acmv1.History{}
 	return r
 }
 
-// send gives the decisions on a request, or what is wrong with the answer.
-func (o *operator) send(ctx context.Context, r *acmv1.EvaluateRequest) ([]*acmv1.Decision, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+// sendRequest calls Evaluate and returns the decisions. It returns an error if the answer is invalid.
+func (o *operator) sendRequest(ctx context.Context, r *acmv1.EvaluateRequest) ([]*acmv1.Decision, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	o.sent = o.clock.Now()
+	o.lastSent = o.clock.Now()
 	answer, err := o.acm.Evaluate(ctx, r)
 	switch {
 	case err != nil:
@@ -125,31 +128,33 @@ func (o *operator) send(ctx context.Context, r *acmv1.EvaluateRequest) ([]*acmv1
 	case len(answer.GetBundleError()) > acmv1.MaxBundleError:
 		return nil, fmt.Errorf("bundle_error has %d bytes: people are shown the first %d", len(answer.GetBundleError()), acmv1.MaxBundleError)
 	}
-	return answer.GetDecisions(), usable(r, answer.GetDecisions())
+	return answer.GetDecisions(), checkDecisions(r, answer.GetDecisions())
 }
 
-// usable wants one decision for each instance that waits, at most one for each that is denied and none for others, each with what its
-// verdict needs.
-func usable(r *acmv1.EvaluateRequest, decisions []*acmv1.Decision) error {
+// checkDecisions returns an error unless there is one decision for each waiting instance, at most one for each denied instance, and
+// none for others. Each decision must have the fields that its verdict needs.
+func checkDecisions(r *acmv1.EvaluateRequest, decisions []*acmv1.Decision) error {
 	type step struct {
 		operation, pod string
 		stage          acmv1.Stage
 	}
-	open, denied := map[step]bool{}, map[step]bool{}
+	waiting := map[step]bool{}
+	denied := map[step]bool{}
 	for _, i := range r.GetInstances() {
-		switch at := (step{i.GetOperation(), i.GetPod(), i.GetStage()}); i.GetState() {
+		at := step{i.GetOperation(), i.GetPod(), i.GetStage()}
+		switch i.GetState() {
 		case acmv1.InstanceState_INSTANCE_STATE_WAITING:
-			open[at] = true
+			waiting[at] = true
 		case acmv1.InstanceState_INSTANCE_STATE_DENIED:
 			denied[at] = true
 		}
 	}
 	for _, d := range decisions {
 		at := step{d.GetOperation(), d.GetPod(), d.GetStage()}
-		if !open[at] && !denied[at] {
+		if !waiting[at] && !denied[at] {
 			return fmt.Errorf("a decision on %v, which does not wait or was decided already", at)
 		}
-		delete(open, at)
+		delete(waiting, at)
 		delete(denied, at)
 		switch d.GetVerdict() {
 		case acmv1.Verdict_VERDICT_APPROVE:
@@ -164,17 +169,17 @@ func usable(r *acmv1.EvaluateRequest, decisions []*acmv1.Decision) error {
 			return fmt.Errorf("verdict %v of %v is not known", d.GetVerdict(), at)
 		}
 	}
-	if len(open) > 0 {
-		return fmt.Errorf("no decision on %v", open)
+	if len(waiting) > 0 {
+		return fmt.Errorf("no decision on %v", waiting)
 	}
 	return nil
 }
 
-func (o *operator) ask(ctx context.Context, instances ...*acmv1.Instance) ([]*acmv1.Decision, error) {
-	return o.send(ctx, o.request(instances...))
+func (o *operator) evaluateSteps(ctx context.Context, instances ...*acmv1.Instance) ([]*acmv1.Decision, error) {
+	return o.sendRequest(ctx, o.nextRequest(instances...))
 }
 
-func approved(decisions []*acmv1.Decision) []*acmv1.Decision {
+func approvalsIn(decisions []*acmv1.Decision) []*acmv1.Decision {
 	var out []*acmv1.Decision
 	for _, d := range decisions {
 		if d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE {
@@ -184,42 +189,43 @@ func approved(decisions []*acmv1.Decision) []*acmv1.Decision {
 	return out
 }
 
-// win asks until one of the instances is approved, and gives the request and what was approved to it.
-func (o *operator) win(ctx context.Context, instances ...*acmv1.Instance) (*acmv1.EvaluateRequest, *acmv1.Decision, error) {
+// awaitApproval repeats the request until one of the instances is approved. It returns the last request and the approval. Two
+// approvals at once are an error.
+func (o *operator) awaitApproval(ctx context.Context, instances ...*acmv1.Instance) (*acmv1.EvaluateRequest, *acmv1.Decision, error) {
 	var r *acmv1.EvaluateRequest
-	var won *acmv1.Decision
-	err := until(ctx, "nothing was approved, though the policy approves and no other pod is unavailable", func(ctx context.Context) (bool, error) {
-		r = o.request(instances...)
-		decisions, err := o.send(ctx, r)
-		all := approved(decisions)
+	var approval *acmv1.Decision
+	err := pollUntil(ctx, "nothing was approved, though the policy approves and no other pod is unavailable", func(ctx context.Context) (bool, error) {
+		r = o.nextRequest(instances...)
+		decisions, err := o.sendRequest(ctx, r)
+		all := approvalsIn(decisions)
 		switch {
 		case err != nil || len(all) == 0:
 			return false, err
 		case len(all) > 1:
 			return false, fmt.Errorf("%s and %s were both approved, and one pod may be unavailable", all[0].GetPod(), all[1].GetPod())
 		}
-		won = all[0]
+		approval = all[0]
 		return true, nil
 	})
-	return r, won, err
+	return r, approval, err
 }
 
-// lose asks several times for what must not be approved.
-func (o *operator) lose(ctx context.Context, because string, instances ...*acmv1.Instance) error {
-	for range insist {
-		decisions, err := o.ask(ctx, instances...)
+// expectNoApproval sends the request several times, and returns an error if anything is approved.
+func (o *operator) expectNoApproval(ctx context.Context, because string, instances ...*acmv1.Instance) error {
+	for range refusalAttempts {
+		decisions, err := o.evaluateSteps(ctx, instances...)
 		if err != nil {
 			return err
 		}
-		if all := approved(decisions); len(all) > 0 {
+		if all := approvalsIn(decisions); len(all) > 0 {
 			return fmt.Errorf("%s was approved, though %s", all[0].GetPod(), because)
 		}
 	}
 	return nil
 }
 
-// hold keeps an approval of an instance as one whose grant is not recorded yet.
-func (o *operator) hold(i *acmv1.Instance, d *acmv1.Decision) *acmv1.Holding {
+// keepApproval lists the approval in all further requests, as one whose grant is not recorded yet.
+func (o *operator) keepApproval(i *acmv1.Instance, d *acmv1.Decision) *acmv1.Holding {
 	h := &acmv1.Holding{
 		DecisionId: d.GetDecisionId(), Operation: i.GetOperation(), Type: i.GetType(), Stage: i.GetStage(),
 		Set: i.GetSet(), Pod: i.GetPod(), Index: i.GetIndex(), Incarnation: i.GetIncarnation(),
@@ -228,10 +234,11 @@ func (o *operator) hold(i *acmv1.Instance, d *acmv1.Decision) *acmv1.Holding {
 	return h
 }
 
-func until(ctx context.Context, otherwise string, done wait.ConditionWithContextFunc) error {
-	err := wait.PollUntilContextTimeout(ctx, again, patience, true, done)
+// pollUntil calls done until it returns true or an error. After approvalTimeout, it returns an error with the message.
+func pollUntil(ctx context.Context, message string, done wait.ConditionWithContextFunc) error {
+	err := wait.PollUntilContextTimeout(ctx, pollInterval, approvalTimeout, true, done)
 	if wait.Interrupted(err) {
-		return errors.New(otherwise + ", for " + patience.String())
+		return errors.New(message + ", for " + approvalTimeout.String())
 	}
 	return err
 }

@@ -28,37 +28,37 @@ var retired = []struct{ name, why string }{
 	{"TheEpochNeverFalls", "a request has all that is approved, so it does not matter which replica answers"},
 }
 
-func (s *suite) rules() []rule {
+func (s *suite) allRules() []rule {
 	rules := []rule{
-		{"EachVerdictArrives", "the operator shows people why a pod waits, and acts on approvals only", approve, eachVerdictArrives},
-		{"AHigherNumberVoidsWhatIsNotHeld", "an answer that never arrived would block the application until it expired", approve, higherNumber},
-		{"ApprovalsCountAtOnceWithinABatch", "two steps that are each safe alone are not safe together", approve, withinBatch},
-		{"WhatTheOperatorHoldsCounts", "between answer and grant an approval is visible nowhere else", approve, holdingCounts},
-		{"WhatIsInFlightCounts", "a pod that is being replaced may still look available", approve, inFlightCounts},
-		{"ADenialEndsWhenItsKeyChanges", "a person who mends what was denied would wait for ever; until then the others go on", acmv1.Verdict_VERDICT_DENY, denial},
-		{"TheMostUrgentStepComesFirst", "when one pod may go, it should be the one whose node is about to end", deferred, order},
-		{"UnknownFieldsAreIgnored", "a newer operator sends fields that an older ACM does not know", approve, unknownFields},
-		{"WhatIsUnknownIsNotApproved", "a newer operator may ask for steps that an older ACM cannot evaluate", approve, unknownType},
-		{"AnErrorSaysWhatIsWrong", "people read it in the operator's status", approve, clearError},
-		{"ALargeApplicationFits", "gRPC takes 4 MiB unless told otherwise, and the request of 100,000 pods is larger", deferred, large},
-		{"PreviewReservesNothing", "people ask it at any time; an ACM may also leave it out", approve, preview},
-		{"WatchSaysWhenToAskAgain", "without notifications a deferred pod waits for the next heartbeat; an ACM may also leave it out", deferred, watch},
-		{"AnApprovalOfAnEarlierSessionCountsUntilItExpires", "a leader that was replaced may still act on it", approve, earlierApproval},
-		{"AnActOfUnknownOutcomeDoesNotExpire", "a delete whose answer was lost may land at any time", approve, unknownOutcome},
+		{"EachVerdictArrives", "the operator shows people why a pod waits, and acts on approvals only", approve, checkEachVerdictArrives},
+		{"AHigherNumberVoidsWhatIsNotHeld", "an answer that never arrived would block the application until it expired", approve, checkHigherNumberVoids},
+		{"ApprovalsCountAtOnceWithinABatch", "two steps that are each safe alone are not safe together", approve, checkOneApprovalInBatch},
+		{"WhatTheOperatorHoldsCounts", "between answer and grant an approval is visible nowhere else", approve, checkKeptApprovalCounts},
+		{"WhatIsInFlightCounts", "a pod that is being replaced may still look available", approve, checkInFlightCounts},
+		{"ADenialEndsWhenItsKeyChanges", "a person who mends what was denied would wait for ever; until then the others go on", acmv1.Verdict_VERDICT_DENY, checkDenialEnds},
+		{"TheMostUrgentStepComesFirst", "when one pod may go, it should be the one whose node is about to end", deferred, checkOrder},
+		{"UnknownFieldsAreIgnored", "a newer operator sends fields that an older ACM does not know", approve, checkUnknownFields},
+		{"WhatIsUnknownIsNotApproved", "a newer operator may ask for steps that an older ACM cannot evaluate", approve, checkUnknownType},
+		{"AnErrorSaysWhatIsWrong", "people read it in the operator's status", approve, checkErrorMessage},
+		{"ALargeApplicationFits", "gRPC takes 4 MiB unless told otherwise, and the request of 100,000 pods is larger", deferred, checkLargeRequest},
+		{"PreviewReservesNothing", "people ask it at any time; an ACM may also leave it out", approve, checkPreview},
+		{"WatchSaysWhenToAskAgain", "without notifications a deferred pod waits for the next heartbeat; an ACM may also leave it out", deferred, checkWatch},
+		{"AnApprovalOfAnEarlierSessionCountsUntilItExpires", "a leader that was replaced may still act on it", approve, checkEarlierSession},
+		{"AnActOfUnknownOutcomeDoesNotExpire", "a delete whose answer was lost may land at any time", approve, checkUnknownOutcome},
 	}
 	if s.Restart != nil {
-		rules = append(rules, rule{"ARestartedACMWaitsForWhatItForgot", "what it approved before may still be acted on", approve, restart})
+		rules = append(rules, rule{"ARestartedACMWaitsForWhatItForgot", "what it approved before may still be acted on", approve, checkRestart})
 	}
 	return rules
 }
 
-func eachVerdictArrives(ctx context.Context, o *operator) error {
+func checkEachVerdictArrives(ctx context.Context, o *operator) error {
 	for _, v := range []acmv1.Verdict{approve, deferred, acmv1.Verdict_VERDICT_DENY} {
-		if err := o.decide(v); err != nil {
+		if err := o.setVerdict(v); err != nil {
 			return err
 		}
-		err := until(ctx, fmt.Sprintf("the policy's %s did not arrive", v.Code()), func(ctx context.Context) (bool, error) {
-			decisions, err := o.ask(ctx, o.update(1))
+		err := pollUntil(ctx, fmt.Sprintf("the policy's %s did not arrive", v.Code()), func(ctx context.Context) (bool, error) {
+			decisions, err := o.evaluateSteps(ctx, o.updateStep(1))
 			return err == nil && decisions[0].GetVerdict() == v, err
 		})
 		if err != nil {
@@ -68,53 +68,57 @@ func eachVerdictArrives(ctx context.Context, o *operator) error {
 	return nil
 }
 
-func higherNumber(ctx context.Context, o *operator) error {
-	if _, _, err := o.win(ctx, o.update(1)); err != nil {
+// checkHigherNumberVoids checks that an approval stops counting when a later request does not list it.
+func checkHigherNumberVoids(ctx context.Context, o *operator) error {
+	if _, _, err := o.awaitApproval(ctx, o.updateStep(1)); err != nil {
 		return err
 	}
-	_, _, err := o.win(ctx, o.update(2))
+	_, _, err := o.awaitApproval(ctx, o.updateStep(2))
 	return err
 }
 
-func withinBatch(ctx context.Context, o *operator) error {
-	_, _, err := o.win(ctx, o.update(1), o.update(2), o.update(3))
+func checkOneApprovalInBatch(ctx context.Context, o *operator) error {
+	_, _, err := o.awaitApproval(ctx, o.updateStep(1), o.updateStep(2), o.updateStep(3))
 	return err
 }
 
-func holdingCounts(ctx context.Context, o *operator) error {
-	first := o.update(1)
-	_, won, err := o.win(ctx, first)
+// checkKeptApprovalCounts checks that an approval blocks other pods for as long as the requests list it.
+func checkKeptApprovalCounts(ctx context.Context, o *operator) error {
+	first := o.updateStep(1)
+	_, approval, err := o.awaitApproval(ctx, first)
 	if err != nil {
 		return err
 	}
-	o.hold(first, won)
-	if err = o.lose(ctx, "the operator holds an approval of another pod", o.update(2)); err != nil {
+	o.keepApproval(first, approval)
+	if err := o.expectNoApproval(ctx, "the operator holds an approval of another pod", o.updateStep(2)); err != nil {
 		return err
 	}
 	o.holding = nil
-	_, _, err = o.win(ctx, o.update(2))
+	_, _, err = o.awaitApproval(ctx, o.updateStep(2))
 	return err
 }
 
-func inFlightCounts(ctx context.Context, o *operator) error {
-	first := o.update(1)
-	_, won, err := o.win(ctx, first)
+func checkInFlightCounts(ctx context.Context, o *operator) error {
+	first := o.updateStep(1)
+	_, approval, err := o.awaitApproval(ctx, first)
 	if err != nil {
 		return err
 	}
-	first.State, first.DecisionId = acmv1.InstanceState_INSTANCE_STATE_ACTING, won.GetDecisionId()
-	if err = o.lose(ctx, "another pod is in flight", first, o.update(2)); err != nil {
+	first.State = acmv1.InstanceState_INSTANCE_STATE_ACTING
+	first.DecisionId = approval.GetDecisionId()
+	if err := o.expectNoApproval(ctx, "another pod is in flight", first, o.updateStep(2)); err != nil {
 		return err
 	}
-	_, _, err = o.win(ctx, o.update(2))
+	_, _, err = o.awaitApproval(ctx, o.updateStep(2))
 	return err
 }
 
-func denial(ctx context.Context, o *operator) error {
-	i := o.update(1)
+// checkDenialEnds checks that a denied instance does not block the answer for others, and is evaluated again when its key changes.
+func checkDenialEnds(ctx context.Context, o *operator) error {
+	i := o.updateStep(1)
 	i.Key = "as it was"
-	err := until(ctx, "the policy's deny did not arrive", func(ctx context.Context) (bool, error) {
-		decisions, err := o.ask(ctx, i)
+	err := pollUntil(ctx, "the policy's deny did not arrive", func(ctx context.Context) (bool, error) {
+		decisions, err := o.evaluateSteps(ctx, i)
 		if err != nil {
 			return false, err
 		}
@@ -125,36 +129,39 @@ func denial(ctx context.Context, o *operator) error {
 		return err
 	}
 	i.State = acmv1.InstanceState_INSTANCE_STATE_DENIED
-	if _, err = o.ask(ctx, i, o.update(2)); err != nil {
+	if _, err := o.evaluateSteps(ctx, i, o.updateStep(2)); err != nil {
 		return err
 	}
-	if err = o.decide(approve); err != nil {
+	if err := o.setVerdict(approve); err != nil {
 		return err
 	}
 	i.Key = "mended"
-	return until(ctx, "a denied instance with another key was not approved, as the policy does now", func(ctx context.Context) (bool, error) {
-		decisions, err := o.ask(ctx, i)
-		return len(approved(decisions)) == 1, err
+	return pollUntil(ctx, "a denied instance with another key was not approved, as the policy does now", func(ctx context.Context) (bool, error) {
+		decisions, err := o.evaluateSteps(ctx, i)
+		return len(approvalsIn(decisions)) == 1, err
 	})
 }
 
-func order(ctx context.Context, o *operator) error {
+// checkOrder checks that the decisions come in the order of urgency, whatever the order of the request.
+func checkOrder(ctx context.Context, o *operator) error {
 	maintenance := func(index int32, hours int64) *acmv1.Instance {
-		i := o.step(acmv1.OperationType_OPERATION_TYPE_DISRUPTION, acmv1.Stage_STAGE_REMOVE, index)
-		i.Cause, i.Node, i.Deadline = "maintenance", "n", timestamppb.New(time.Unix(1767225600+hours*3600, 0))
+		i := o.waitingStep(acmv1.OperationType_OPERATION_TYPE_DISRUPTION, acmv1.Stage_STAGE_REMOVE, index)
+		i.Cause = "maintenance"
+		i.Node = "n"
+		i.Deadline = timestamppb.New(time.Unix(1767225600+hours*3600, 0))
 		return i
 	}
-	older := o.update(1)
+	older := o.updateStep(1)
 	older.WaitingSince = timestamppb.New(older.WaitingSince.AsTime().Add(-time.Hour))
 	want := []*acmv1.Instance{
 		maintenance(6, 1), maintenance(5, 2),
-		o.step(acmv1.OperationType_OPERATION_TYPE_SCALE_IN, acmv1.Stage_STAGE_REMOVE, 8),
-		o.step(acmv1.OperationType_OPERATION_TYPE_SWAP, acmv1.Stage_STAGE_REMOVE, 4),
-		older, o.update(2),
+		o.waitingStep(acmv1.OperationType_OPERATION_TYPE_SCALE_IN, acmv1.Stage_STAGE_REMOVE, 8),
+		o.waitingStep(acmv1.OperationType_OPERATION_TYPE_SWAP, acmv1.Stage_STAGE_REMOVE, 4),
+		older, o.updateStep(2),
 	}
 	asked := slices.Clone(want)
 	slices.Reverse(asked)
-	decisions, err := o.ask(ctx, asked...)
+	decisions, err := o.evaluateSteps(ctx, asked...)
 	if err != nil {
 		return err
 	}
@@ -167,44 +174,45 @@ func order(ctx context.Context, o *operator) error {
 	return nil
 }
 
-func unknownFields(ctx context.Context, o *operator) error {
+func checkUnknownFields(ctx context.Context, o *operator) error {
 	field := protowire.AppendString(protowire.AppendTag(nil, 5000, protowire.BytesType), "of a later version")
-	i := o.update(1)
+	i := o.updateStep(1)
 	i.ProtoReflect().SetUnknown(field)
-	return until(ctx, "nothing was approved to a request with an unknown field", func(ctx context.Context) (bool, error) {
-		r := o.request(i)
+	return pollUntil(ctx, "nothing was approved to a request with an unknown field", func(ctx context.Context) (bool, error) {
+		r := o.nextRequest(i)
 		r.ProtoReflect().SetUnknown(field)
-		decisions, err := o.send(ctx, r)
-		return len(approved(decisions)) == 1, err
+		decisions, err := o.sendRequest(ctx, r)
+		return len(approvalsIn(decisions)) == 1, err
 	})
 }
 
-func unknownType(ctx context.Context, o *operator) error {
-	if _, _, err := o.win(ctx, o.update(1)); err != nil {
+func checkUnknownType(ctx context.Context, o *operator) error {
+	if _, _, err := o.awaitApproval(ctx, o.updateStep(1)); err != nil {
 		return err
 	}
-	i := o.update(2)
+	i := o.updateStep(2)
 	i.Type = 99
-	err := o.lose(ctx, "its type 99 does not exist", i)
+	err := o.expectNoApproval(ctx, "its type 99 does not exist", i)
 	if status.Code(err) == codes.InvalidArgument {
 		return nil
 	}
 	return err
 }
 
-func clearError(ctx context.Context, o *operator) error {
+func checkErrorMessage(ctx context.Context, o *operator) error {
 	_, err := o.acm.Evaluate(ctx, &acmv1.EvaluateRequest{})
-	if end := status.Convert(err); end.Code() != codes.InvalidArgument || end.Message() == "" {
-		return fmt.Errorf("a request that names no application ended in %s %q, want InvalidArgument with a message", end.Code(), end.Message())
+	result := status.Convert(err)
+	if result.Code() != codes.InvalidArgument || result.Message() == "" {
+		return fmt.Errorf("a request that names no application ended in %s %q, want InvalidArgument with a message", result.Code(), result.Message())
 	}
 	return nil
 }
 
-func large(ctx context.Context, o *operator) error {
-	r := o.request()
+func checkLargeRequest(ctx context.Context, o *operator) error {
+	r := o.nextRequest()
 	for n := range 100_000 {
 		r.Pods = append(r.Pods, &acmv1.PodVersion{Name: fmt.Sprintf("%s-%d", o.application.Name, n), Uid: strings.Repeat("0", 36), ResourceVersion: "1", Ready: true})
 	}
-	_, err := o.send(ctx, r)
+	_, err := o.sendRequest(ctx, r)
 	return err
 }

@@ -28,7 +28,7 @@ import (
 type (
 	// Changes are pushed as facts; the policy contract gives the meaning of each field.
 	Changes = facts.Changes
-	// Report is what a collector says.
+	// Report is the result of one collection.
 	Report = facts.Report
 	// Facts are what a collector found.
 	Facts = facts.Facts
@@ -42,7 +42,7 @@ type (
 	Shard = facts.Shard
 	// Election is the state of its leadership.
 	Election = facts.Election
-	// Entry is one decision with the question it answers.
+	// Entry is one decision with the policy's input.
 	Entry = contract.Entry
 )
 
@@ -54,15 +54,15 @@ type Options struct {
 	// Bundles is the directory of bundles.
 	Bundles string
 	Clock   clock.WithTicker
-	// Decided, if set, is told every decision.
+	// Decided, if set, is called with every decision.
 	Decided func(Entry)
-	// Notify, if set, is told when asking again about an application is worth it.
+	// Notify, if set, is called when a new request for the application may get another answer.
 	Notify func(namespace, application, cause string)
 	// Nudge is called in place of Notify, if that is not set.
 	//
 	// Deprecated: Use Notify.
 	Nudge func(namespace, application, cause string)
-	// Refresh, if set, is told when an application's facts are wanted anew, because its flight changed.
+	// Refresh, if set, is called when an application's facts must be collected again, because its steps in flight changed.
 	Refresh func(namespace, application string)
 	// ExpiresAfter is how long an approval may be acted on; 0 means the product's default.
 	ExpiresAfter time.Duration
@@ -78,14 +78,14 @@ type ACM struct {
 	mu           sync.Mutex
 	decisions    int
 	starts       int
-	applications map[name]*application
+	applications map[applicationKey]*application
 }
 
-type name struct{ namespace, application string }
+type applicationKey struct{ namespace, application string }
 
 type application struct {
 	acm       *ACM
-	name      name
+	name      applicationKey
 	store     *facts.Store
 	evaluator *evaluator.Evaluator
 }
@@ -100,7 +100,7 @@ func New(ctx context.Context, o Options) (*ACM, error) {
 	gate := bundle.Gate{Library: library, Build: func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
 		return engine.New(ctx, b, o.EvaluationBudget)
 	}}
-	a := &ACM{o: o, applications: map[name]*application{}}
+	a := &ACM{o: o, applications: map[applicationKey]*application{}}
 	a.bundles = bundle.NewManager(bundle.Options{Dir: o.Bundles, Gate: gate, Clock: o.Clock, Log: logr.Discard(), Changed: a.bundleChanged})
 	if err := a.Reload(ctx); err != nil {
 		return nil, err
@@ -108,10 +108,10 @@ func New(ctx context.Context, o Options) (*ACM, error) {
 	return a, nil
 }
 
-// Sibling is another ACM over the bundles that this one has loaded: loading runs a bundle's tests, which takes longer than
-// most simulations. Options.Bundles and EvaluationBudget stay as they are here.
+// Sibling returns another ACM that shares the bundles that this one has loaded. Loading runs a bundle's tests, which takes longer than
+// most simulations. o.Bundles and o.EvaluationBudget do not change those bundles.
 func (a *ACM) Sibling(o Options) *ACM {
-	return &ACM{o: o, bundles: a.bundles, applications: map[name]*application{}}
+	return &ACM{o: o, bundles: a.bundles, applications: map[applicationKey]*application{}}
 }
 
 // Reload reads the bundles again, as the product does when a file changes.
@@ -122,7 +122,7 @@ func (a *ACM) Reload(ctx context.Context) error {
 	return nil
 }
 
-// Problems tells what is wrong with each bundle's newest content; empty when all is well.
+// Problems returns what is wrong with each bundle's newest content, by policy. It is empty if all have loaded.
 func (a *ACM) Problems() map[string]string {
 	out := map[string]string{}
 	for _, s := range a.bundles.Statuses() {
@@ -134,28 +134,30 @@ func (a *ACM) Problems() map[string]string {
 }
 
 func (a *ACM) bundleChanged(string) {
-	for _, app := range a.all() {
+	for _, app := range a.allApplications() {
 		app.evaluator.BundleChanged()
 	}
 }
 
-func (a *ACM) all() []*application {
+func (a *ACM) allApplications() []*application {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Collect(maps.Values(a.applications))
 }
 
-// Push brings in facts of an application.
-func (a *ACM) Push(namespace, app string, c Changes) { a.open(name{namespace, app}).store.Apply(c) }
+// Push applies changes to the facts of an application.
+func (a *ACM) Push(namespace, app string, c Changes) {
+	a.findOrCreate(applicationKey{namespace, app}).store.Apply(c)
+}
 
-// Facts is the facts document of an application as JSON.
+// Facts returns the facts document of an application as JSON.
 func (a *ACM) Facts(namespace, app string) ([]byte, error) {
-	return a.open(name{namespace, app}).store.Snapshot().MarshalJSON()
+	return a.findOrCreate(applicationKey{namespace, app}).store.Snapshot().MarshalJSON()
 }
 
 // Evaluate answers a request as the product would.
 func (a *ACM) Evaluate(ctx context.Context, r *acmv1.EvaluateRequest) *acmv1.EvaluateResponse {
-	app := a.open(name{r.GetApplication().GetNamespace(), r.GetApplication().GetName()})
+	app := a.findOrCreate(applicationKey{r.GetApplication().GetNamespace(), r.GetApplication().GetName()})
 	answer := app.evaluator.Evaluate(ctx, server.StateOf(r))
 	_, problem := a.bundles.StatusOf(r.GetApplication().GetPolicy())
 	return server.ResponseOf(answer, problem)
@@ -169,7 +171,7 @@ func (a *ACM) Restart() {
 	a.starts++
 }
 
-func (a *ACM) open(n name) *application {
+func (a *ACM) findOrCreate(n applicationKey) *application {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	app := a.applications[n]
@@ -180,7 +182,7 @@ func (a *ACM) open(n name) *application {
 	return app
 }
 
-func (a *ACM) newApplication(n name) *application {
+func (a *ACM) newApplication(n applicationKey) *application {
 	app := &application{acm: a, name: n}
 	app.store = facts.NewStore(func(s *facts.Snapshot) { app.evaluator.Published(s) })
 	expires := cmp.Or(a.o.ExpiresAfter, evaluator.DefaultExpiresAfter)
@@ -207,26 +209,26 @@ func (a *ACM) newID() string {
 	return fmt.Sprintf("d%d-%d", a.starts, a.decisions)
 }
 
-// Decided passes a decision on; it makes the ACM an contract.Log.
+// Decided calls Options.Decided. It makes the ACM a contract.Log.
 func (a *ACM) Decided(e Entry) {
 	if a.o.Decided != nil {
 		a.o.Decided(e)
 	}
 }
 
-// Snapshot is the newest state. With the next four methods an application is an contract.Facts.
+// Snapshot returns the newest facts. With the next four methods, it makes an application a contract.Facts.
 func (app *application) Snapshot() *facts.Snapshot { return app.store.Snapshot() }
 
 // Apply publishes changes.
 func (app *application) Apply(c facts.Changes) *facts.Snapshot { return app.store.Apply(c) }
 
-// Recent are the last changes, oldest first.
+// Recent returns the last changes, oldest first.
 func (app *application) Recent() []facts.Change { return app.store.Recent() }
 
 // Configure starts nothing: facts are pushed.
 func (app *application) Configure(contract.Manifest) {}
 
-// Refresh tells whoever pushes.
+// Refresh calls Options.Refresh.
 func (app *application) Refresh() {
 	if app.acm.o.Refresh != nil {
 		app.acm.o.Refresh(app.name.namespace, app.name.application)

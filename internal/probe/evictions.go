@@ -13,34 +13,35 @@ import (
 )
 
 const (
-	// probeLimit is below the 2 s that the API server waits for the webhook.
-	probeLimit = 1500 * time.Millisecond
-	// bodyLimit holds an eviction.
-	bodyLimit = 64 << 10
+	// probeTimeout is below the 2 s that the API server waits for the webhook.
+	probeTimeout = 1500 * time.Millisecond
+	// maxBodyBytes is large enough for the AdmissionReview of an eviction.
+	maxBodyBytes = 64 << 10
 )
 
-// UnansweredEvictions is the webhook for evictions that evictions.assent.dev did not answer. An admission policy would refuse some
+// UnansweredEvictions returns the webhook for evictions that evictions.assent.dev did not answer. An admission policy would refuse some
 // of them with a 403, which ends kubectl drain. This webhook refuses the same ones first, with a 429, which evictPods in
 // k8s.io/kubectl/pkg/drain retries. It never marks an eviction, so all others still meet the admission policies.
 func UnansweredEvictions(create DryRun) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		review := admissionv1.AdmissionReview{}
-		err := json.NewDecoder(http.MaxBytesReader(w, r.Body, bodyLimit)).Decode(&review)
+		err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes)).Decode(&review)
 		if err != nil || review.Request == nil || review.Request.SubResource != "eviction" {
 			http.Error(w, "want an AdmissionReview of an eviction", http.StatusBadRequest)
 			return
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), probeLimit)
+		ctx, cancel := context.WithTimeout(r.Context(), probeTimeout)
 		defer cancel()
-		response := toResponse(create.EvictionRefusal(ctx, review.Request.Namespace, review.Request.Name))
+		response := admissionResponse(create.EvictionRefusal(ctx, review.Request.Namespace, review.Request.Name))
 		response.UID = review.Request.UID
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: response}) //nolint:errcheck // the caller has gone
 	})
 }
 
-// toResponse also answers 429 if the API server is too busy for the probe. A lasting error, such as a missing right, holds no pod.
-func toResponse(refusal string, err error) *admissionv1.AdmissionResponse {
+// admissionResponse turns the result of a probe into the webhook's response. It answers 429 for a refusal, and also if the API server
+// is too busy for the probe. After a lasting error, such as a missing right, it allows the eviction.
+func admissionResponse(refusal string, err error) *admissionv1.AdmissionResponse {
 	busy := errors.Is(err, context.DeadlineExceeded) || apierrors.IsTooManyRequests(err) || apierrors.IsTimeout(err)
 	if busy {
 		refusal = evictionAnswer + ", and the API server is too busy to tell whether this pod needs an answer. Try again"

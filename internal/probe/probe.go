@@ -28,21 +28,22 @@ const (
 // Suspended reports whether Assent is suspended or uninstalled. It is false where config/guards is missing, or older than suspension.
 func (create DryRun) Suspended(ctx context.Context, namespace string) (bool, error) {
 	const name = "assent-suspension-probe"
-	holds, err := create.refusal(ctx, namespace, name, kindHold, suspensionAnswer)
-	if err != nil || holds != "" {
+	holdRefusal, err := create.sendProbe(ctx, namespace, name, kindHold, suspensionAnswer)
+	if err != nil || holdRefusal != "" {
 		return false, err
 	}
-	installed, err := create.refusal(ctx, namespace, name, kindInstalled, suspensionAnswer)
-	return installed != "", err
+	installedRefusal, err := create.sendProbe(ctx, namespace, name, kindInstalled, suspensionAnswer)
+	return installedRefusal != "", err
 }
 
 // EvictionRefusal returns the message with which an eviction of the pod is refused unless the operator has marked it, or "".
 func (create DryRun) EvictionRefusal(ctx context.Context, namespace, pod string) (string, error) {
-	return create.refusal(ctx, namespace, pod, kindEviction, evictionAnswer)
+	return create.sendProbe(ctx, namespace, pod, kindEviction, evictionAnswer)
 }
 
-// refusal returns the API server's message from the expected text on, or "" if the probe passes.
-func (create DryRun) refusal(ctx context.Context, namespace, name, kind, expected string) (string, error) {
+// sendProbe creates an Inspection with the probe's label as a dry run. It returns the API server's refusal from the expected text on,
+// or "" if the probe passes. Any other failure is an error.
+func (create DryRun) sendProbe(ctx context.Context, namespace, name, kind, expected string) (string, error) {
 	err := create(ctx, &v1alpha1.Inspection{
 		TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Inspection"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{v1alpha1.LabelProbe: kind}},

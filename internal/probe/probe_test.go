@@ -80,7 +80,7 @@ func TestUnansweredEvictions(t *testing.T) {
 		})
 	}
 	t.Run("other bodies are refused", func(t *testing.T) {
-		for _, body := range []string{"", "{}", `{"request":{}}`, strings.Repeat(" ", bodyLimit) + eviction} {
+		for _, body := range []string{"", "{}", `{"request":{}}`, strings.Repeat(" ", maxBodyBytes) + eviction} {
 			require.Equal(t, http.StatusBadRequest, post(nil, body).Code)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Retention is how long a Table keeps the entry of a namespace that does nothing. Anybody may create namespaces in a loop.
+// Retention is how long a Table keeps the entry of an idle namespace. Anybody may create namespaces in a loop.
 const Retention = time.Hour
 
 // Table has one T for each namespace.

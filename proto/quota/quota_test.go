@@ -38,5 +38,5 @@ func TestUsage(t *testing.T) {
 	u.Release("a", 2)
 	u.Release("b", 1)
 	require.Zero(t, u.total)
-	require.Empty(t, u.held, "an idle namespace is forgotten")
+	require.Empty(t, u.byNamespace, "an idle namespace is forgotten")
 }

@@ -18,9 +18,9 @@ var (
 // Usage counts what each namespace holds at present, such as bytes or requests in flight. It refuses and never waits, so no
 // namespace waits for another.
 type Usage struct {
-	mu    sync.Mutex
-	held  map[string]int
-	total int
+	mu          sync.Mutex
+	byNamespace map[string]int
+	total       int
 }
 
 // Take adds n, which may be negative, unless the sum would exceed a limit.
@@ -28,16 +28,18 @@ func (u *Usage) Take(namespace string, n, maxOfNamespace, maxTotal int) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch {
-	case u.held[namespace]+n > maxOfNamespace:
+	case u.byNamespace[namespace]+n > maxOfNamespace:
 		return ErrNamespace
 	case u.total+n > maxTotal:
 		return ErrTotal
-	case u.held == nil:
-		u.held = map[string]int{}
+	}
+	if u.byNamespace == nil {
+		u.byNamespace = map[string]int{}
 	}
 	u.total += n
-	if u.held[namespace] += n; u.held[namespace] == 0 {
-		delete(u.held, namespace)
+	u.byNamespace[namespace] += n
+	if u.byNamespace[namespace] == 0 {
+		delete(u.byNamespace, namespace)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// backgroundHeader is no field of the request, because an ACM may ignore it: the answer is the same.
+// backgroundHeader is a header and not a field of the request, because an ACM may ignore it: the answer is the same.
 const backgroundHeader = "assent-background"
 
 // AsBackground marks a Preview that the operator repeats every few minutes for an idle application.

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// Files name the PEM files with which one end shows who it is and knows whom to trust. Both ends have all three: nobody
-// without a certificate is answered.
+// Files are the PEM files of one end of a connection: its certificate, and the CAs that it trusts. Both ends need all three, because a
+// client without a certificate is refused.
 type Files struct {
 	// Certificate may hold intermediate ones after its own.
 	Certificate string
@@ -25,7 +25,7 @@ type Files struct {
 	CA string
 }
 
-// OrFromEnvironment gives the files of the folder $ASSENT_TLS when none is named, so that a person names them once for many commands.
+// OrFromEnvironment returns f, or the files in the folder $ASSENT_TLS if f is empty. So a person can name them once for many commands.
 func (f Files) OrFromEnvironment() Files {
 	dir := os.Getenv("ASSENT_TLS")
 	if f != (Files{}) || dir == "" {
@@ -34,23 +34,23 @@ func (f Files) OrFromEnvironment() Files {
 	return Files{Certificate: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), CA: filepath.Join(dir, "ca.crt")}
 }
 
-// Credentials are for a server or a client. The first read of the files must succeed.
+// Credentials returns TLS credentials for a server or a client. The first read of the files must succeed.
 // They are read again at every handshake, so a rotated certificate or CA counts from the next connection on.
 // While the files cannot be read, their last good content stays in use.
 //
-// Problem gets each read error, and the reason for each refused client. It may be nil, and is called concurrently.
+// problem gets each read error, and the reason for each refused client. It may be nil, and is called concurrently.
 func (f Files) Credentials(problem func(error)) (credentials.TransportCredentials, error) {
-	now, err := f.read()
+	creds, err := f.loadCredentials()
 	if err != nil {
 		return nil, err
 	}
 	if problem == nil {
 		problem = func(error) {}
 	}
-	return &rereading{TransportCredentials: now, files: f, problem: problem, good: now}, nil
+	return &reloadingCredentials{TransportCredentials: creds, files: f, problem: problem, lastGood: creds}, nil
 }
 
-func (f Files) read() (credentials.TransportCredentials, error) {
+func (f Files) loadCredentials() (credentials.TransportCredentials, error) {
 	if f.Certificate == "" || f.Key == "" || f.CA == "" {
 		return nil, errors.New("a certificate, its key and a CA certificate are needed, all three")
 	}
@@ -62,54 +62,55 @@ func (f Files) read() (credentials.TransportCredentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA certificate: %w", err)
 	}
-	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(text) {
+	caPool := x509.NewCertPool()
+	if !caPool.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("reading the CA certificate %s: it holds no certificate in PEM form", f.CA)
 	}
 	return credentials.NewTLS(&tls.Config{
-		Certificates: []tls.Certificate{pair}, RootCAs: authorities,
-		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: authorities,
+		Certificates: []tls.Certificate{pair}, RootCAs: caPool,
+		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: caPool,
 	}), nil
 }
 
-// rereading gives each handshake the credentials that the files hold at that moment.
+// reloadingCredentials gives each handshake the credentials that the files hold at that moment.
 // Handshakes are rare, so no watcher is needed. controller-runtime's certwatcher does not reload the CA, and gRPC's pemfile
 // provider logs the private key when the pair does not match.
-type rereading struct {
+type reloadingCredentials struct {
 	credentials.TransportCredentials
 	files   Files
 	problem func(error)
 
-	mu   sync.Mutex
-	good credentials.TransportCredentials
+	mu       sync.Mutex
+	lastGood credentials.TransportCredentials
 }
 
-func (r *rereading) now() credentials.TransportCredentials {
-	read, err := r.files.read()
+// currentCredentials reads the files again. If that fails, it reports the error and returns the last good credentials.
+func (r *reloadingCredentials) currentCredentials() credentials.TransportCredentials {
+	read, err := r.files.loadCredentials()
 	if err != nil {
 		r.problem(fmt.Errorf("the last good certificates stay in use: %w", err))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil {
-		r.good = read
+		r.lastGood = read
 	}
-	return r.good
+	return r.lastGood
 }
 
 // ClientHandshake shows our certificate and checks that of the server.
-func (r *rereading) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return r.now().ClientHandshake(ctx, authority, raw)
+func (r *reloadingCredentials) ClientHandshake(ctx context.Context, serverName string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return r.currentCredentials().ClientHandshake(ctx, serverName, raw)
 }
 
-// ServerHandshake shows our certificate and checks the client's. It reports refusals, because TLS tells the client no reason.
-func (r *rereading) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn, info, err := r.now().ServerHandshake(raw)
-	if err != nil && !errors.Is(err, io.EOF) { // as probes of the port end
+// ServerHandshake shows our certificate and checks the client's. It reports refusals, because TLS gives the client no reason.
+func (r *reloadingCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn, info, err := r.currentCredentials().ServerHandshake(raw)
+	if err != nil && !errors.Is(err, io.EOF) { // a probe of the port ends with EOF
 		r.problem(fmt.Errorf("refusing a connection from %s: %w", raw.RemoteAddr(), err))
 	}
 	return conn, info, err
 }
 
 // Clone returns the receiver: only the files change its state.
-func (r *rereading) Clone() credentials.TransportCredentials { return r }
+func (r *reloadingCredentials) Clone() credentials.TransportCredentials { return r }

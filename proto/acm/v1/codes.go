@@ -39,6 +39,7 @@ type table struct {
 	numbers map[string]protoreflect.EnumNumber
 }
 
+// tableOf returns a function that builds the enum's table at its first call.
 func tableOf(e protoreflect.Enum) func() table {
 	return sync.OnceValue(func() table {
 		codes := codesOf(e)
@@ -54,34 +55,34 @@ var (
 	reasons        = tableOf(ReasonCode(0))
 )
 
-// Code is the dotted text of the reason code as conditions, metrics and logs show it; "" if unspecified or unknown.
+// Code returns the dotted text of the reason code as conditions, metrics and logs show it; "" if unspecified or unknown.
 func (c ReasonCode) Code() string { return reasons().codes[protoreflect.EnumNumber(c)] }
 
-// Code is the type as policies and people write it, for example "scale-out"; "" if unspecified or unknown.
+// Code returns the type as policies and people write it, for example "scale-out"; "" if unspecified or unknown.
 func (t OperationType) Code() string { return operationTypes().codes[protoreflect.EnumNumber(t)] }
 
-// Code is the stage as policies and people write it, for example "remove"; "" if unspecified or unknown.
+// Code returns the stage as policies and people write it, for example "remove"; "" if unspecified or unknown.
 func (s Stage) Code() string { return stages().codes[protoreflect.EnumNumber(s)] }
 
-// Code is the state's name, for example "Waiting"; "" if unspecified or unknown.
+// Code returns the state's name, for example "Waiting"; "" if unspecified or unknown.
 func (s InstanceState) Code() string { return instanceStates().codes[protoreflect.EnumNumber(s)] }
 
-// Code is the verdict's name, for example "approve"; "" if unspecified or unknown.
+// Code returns the verdict's name, for example "approve"; "" if unspecified or unknown.
 func (v Verdict) Code() string { return verdicts().codes[protoreflect.EnumNumber(v)] }
 
-// ReasonCodeOf is the system's reason code with that text; unspecified for a code of a check or a bundle.
+// ReasonCodeOf returns the system's reason code with that text; unspecified for a code of a check or a bundle.
 func ReasonCodeOf(code string) ReasonCode { return ReasonCode(reasons().numbers[code]) }
 
-// OperationTypeOf is the type with that code; unspecified when there is none.
+// OperationTypeOf returns the type with that code; unspecified when there is none.
 func OperationTypeOf(code string) OperationType { return OperationType(operationTypes().numbers[code]) }
 
-// StageOf is the stage with that code; unspecified when there is none.
+// StageOf returns the stage with that code; unspecified when there is none.
 func StageOf(code string) Stage { return Stage(stages().numbers[code]) }
 
-// InstanceStateOf is the state with that code; unspecified when there is none.
+// InstanceStateOf returns the state with that code; unspecified when there is none.
 func InstanceStateOf(code string) InstanceState { return InstanceState(instanceStates().numbers[code]) }
 
-// VerdictOf is the verdict with that code; unspecified when there is none.
+// VerdictOf returns the verdict with that code; unspecified when there is none.
 func VerdictOf(code string) Verdict { return Verdict(verdicts().numbers[code]) }
 
 // CausePreview is the WatchResponse.cause with which an ACM asks for the current state of an idle application.

@@ -14,15 +14,17 @@ import (
 // MaxBundleError is how long bundle_error may be, in bytes.
 const MaxBundleError = 1024
 
-// CutBundleError makes a text fit into bundle_error.
+// CutBundleError makes the text valid UTF-8, and truncates it to MaxBundleError bytes.
 func CutBundleError(text string) string {
-	if text = strings.ToValidUTF8(text, "\uFFFD"); len(text) <= MaxBundleError {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	if len(text) <= MaxBundleError {
 		return text
 	}
 	return strings.ToValidUTF8(text[:MaxBundleError-len(ellipsis)], "") + ellipsis
 }
 
-// NearDeadline is how long before a node goes anyway preferences and the order of nodes give way. about_to_go in policies/acm has the same time.
+// NearDeadline is the time before a node's deadline from which preferences and the order of nodes no longer apply. about_to_go in
+// policies/acm uses the same time.
 const NearDeadline = 10 * time.Minute
 
 // A History has at most HistoryLimit entries, of the last HistoryLength.
@@ -34,7 +36,7 @@ const (
 // What the operator stores of one decision. It keeps 256 decisions in one object, as JSON, and etcd takes 1.5 MiB by default.
 // The operator shortens what is only shown. An answer with a longer id, token, need or parameter is malformed.
 const (
-	// MaxDecisionID, MaxCode and MaxReasonMessage are as TextSize counts.
+	// MaxDecisionID, MaxCode and MaxReasonMessage are measured by TextSize.
 	MaxDecisionID    = 128
 	MaxCode          = 128
 	MaxReasonMessage = 1024
@@ -46,7 +48,7 @@ const (
 	MaxNeeds       = 8
 	// MaxPreparing bounds Decision.max_preparing.
 	MaxPreparing = 32
-	// MaxNeed is as CheckNeed counts.
+	// MaxNeed is measured by CheckNeed.
 	MaxNeed       = 1024
 	MaxRetryAfter = 24 * time.Hour
 	// MaxParameterName is Kubernetes' limit for the name of an annotation.
@@ -57,7 +59,7 @@ const (
 
 const ellipsis = "..."
 
-// TextSize is how many bytes a text takes in JSON, at most and without the quotes.
+// TextSize returns how many bytes a text takes in JSON, at most and without the quotes.
 func TextSize(text string) (size int) {
 	for _, r := range text {
 		size += runeSize(r)
@@ -65,7 +67,7 @@ func TextSize(text string) (size int) {
 	return size
 }
 
-// runeSize follows encoding/json, which also escapes what is special in HTML and JavaScript.
+// runeSize returns the size of a character in the output of encoding/json, which also escapes what is special in HTML and JavaScript.
 func runeSize(r rune) int {
 	switch {
 	case r == '"', r == '\\', r == '\n', r == '\r', r == '\t':
@@ -76,23 +78,27 @@ func runeSize(r rune) int {
 	return utf8.RuneLen(r)
 }
 
-// CutText makes a text valid UTF-8, without which protobuf sends no message, and at most that large by TextSize.
+// CutText truncates a text so that its TextSize is at most size. It also makes the text valid UTF-8, without which protobuf sends no
+// message.
 func CutText(text string, size int) string {
-	if text = strings.ToValidUTF8(text, "\uFFFD"); TextSize(text) <= size {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	if TextSize(text) <= size {
 		return text
 	}
-	if size -= len(ellipsis); size < 0 {
+	size -= len(ellipsis)
+	if size < 0 {
 		return ""
 	}
 	for at, r := range text {
-		if size -= runeSize(r); size < 0 {
+		size -= runeSize(r)
+		if size < 0 {
 			return text[:at] + ellipsis
 		}
 	}
 	return text
 }
 
-// CheckNeed refuses a need that cannot be stored. To shorten it would change what an agent does.
+// CheckNeed refuses a need that cannot be stored. Truncating it would change what an agent does.
 func CheckNeed(action, subject string, parameters map[string]any) error {
 	if !utf8.ValidString(action) || !utf8.ValidString(subject) {
 		return fmt.Errorf("need %.40q is not UTF-8", action)

@@ -1,4 +1,4 @@
-// Package buildinfo says which version of a program runs.
+// Package buildinfo reports the version of the running binary.
 package buildinfo
 
 import (
@@ -12,13 +12,13 @@ import (
 // release is set by the Makefile, through the linker's -X.
 var release string
 
-// Version is the release, the module's version, or the commit that the program was built from.
+// Version returns the release, the module's version, or the commit that the binary was built from.
 func Version() string {
 	info, _ := debug.ReadBuildInfo()
-	return version(release, info)
+	return chooseVersion(release, info)
 }
 
-func version(release string, info *debug.BuildInfo) string {
+func chooseVersion(release string, info *debug.BuildInfo) string {
 	if release != "" {
 		return release
 	}
@@ -37,10 +37,10 @@ func version(release string, info *debug.BuildInfo) string {
 	return "devel"
 }
 
-// Metric is assent_<program>_build_info.
-func Metric(program string) prometheus.Collector {
+// Metric returns the gauge assent_<binary>_build_info.
+func Metric(binary string) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Namespace: "assent", Subsystem: program, Name: "build_info", Help: "Always 1. The labels say which version runs.",
+		Namespace: "assent", Subsystem: binary, Name: "build_info", Help: "Always 1. The labels say which version runs.",
 		ConstLabels: prometheus.Labels{"version": Version(), "goversion": runtime.Version()},
 	}, func() float64 { return 1 })
 }

@@ -24,6 +24,6 @@ func TestEachWayToBuildGivesAVersion(t *testing.T) {
 		"source without git":    {"", built("(devel)"), "devel"},
 		"built without modules": {"", nil, "unknown"},
 	} {
-		require.Equal(t, c.want, version(c.release, c.info), name)
+		require.Equal(t, c.want, chooseVersion(c.release, c.info), name)
 	}
 }

@@ -34,47 +34,50 @@ type Tracer struct {
 	log      logr.Logger
 }
 
-// New makes a tracer with the SDK's options. Programs call Start.
+// New creates a tracer with the SDK's options. Binaries call Start instead.
 func New(log logr.Logger, options ...sdk.TracerProviderOption) *Tracer {
-	provider := sdk.NewTracerProvider(append(options, sdk.WithIDGenerator(derived{}))...)
+	provider := sdk.NewTracerProvider(append(options, sdk.WithIDGenerator(contextIDGenerator{}))...)
 	return &Tracer{provider: provider, tracer: provider.Tracer("assent.dev/assent"), log: log}
 }
 
 // Root sends the span of the whole change.
-func (t *Tracer) Root(c Change, s Span) { t.send(c.root().in(context.Background()), c, s) }
+func (t *Tracer) Root(c Change, s Span) {
+	t.sendSpan(c.rootIDs().intoContext(context.Background()), c, s)
+}
 
 // Child sends a span of one part of the change.
 func (t *Tracer) Child(c Change, s Span) {
-	// The SDK sends a span when it ends, and this one never does. It lets the sampler decide on the root, as the operator's
-	// will in the end. So a sampler by trace id keeps or drops a trace as a whole, in both programs.
-	root := c.root()
-	_, parent := t.tracer.Start(root.in(context.Background()), "")
+	// The parent span is never ended, so the SDK never sends it. Starting it makes the sampler decide on the root, as the
+	// operator's sampler will later. So a sampler by trace id keeps or drops a trace as a whole, in both binaries.
+	root := c.rootIDs()
+	_, parent := t.tracer.Start(root.intoContext(context.Background()), "")
 	ctx := trace.ContextWithSpanContext(context.Background(), parent.SpanContext())
-	t.send(root.child(s).in(ctx), c, s)
+	t.sendSpan(root.childIDs(s).intoContext(ctx), c, s)
 }
 
-func (t *Tracer) send(ctx context.Context, c Change, s Span) {
+// sendSpan starts and ends a span with the ids in ctx. It drops empty string attributes, and truncates the others.
+func (t *Tracer) sendSpan(ctx context.Context, c Change, s Span) {
 	about := []attribute.KeyValue{Namespace.String(c.Namespace), Pod.String(s.Pod), Operation.String(c.Operation)}
-	given := slices.DeleteFunc(append(about, s.Attributes...), func(a attribute.KeyValue) bool {
+	attributes := slices.DeleteFunc(append(about, s.Attributes...), func(a attribute.KeyValue) bool {
 		return a.Value.Type() == attribute.STRING && a.Value.AsString() == ""
 	})
-	for i, a := range given {
+	for i, a := range attributes {
 		if a.Value.Type() == attribute.STRING {
-			given[i] = a.Key.String(text(a.Value.AsString()))
+			attributes[i] = a.Key.String(truncateText(a.Value.AsString()))
 		}
 	}
-	_, span := t.tracer.Start(ctx, s.Name, trace.WithTimestamp(s.Start), trace.WithAttributes(given...))
+	_, span := t.tracer.Start(ctx, s.Name, trace.WithTimestamp(s.Start), trace.WithAttributes(attributes...))
 	if s.Failure != "" {
-		span.SetStatus(codes.Error, text(s.Failure))
+		span.SetStatus(codes.Error, truncateText(s.Failure))
 	}
 	span.End(trace.WithTimestamp(s.End))
 }
 
-// maxText is the most bytes of one text in a span.
+// maxText limits one text in a span, in bytes.
 const maxText = 1024
 
-// text is short, and valid UTF-8: protobuf refuses a whole batch for one string that is not.
-func text(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxText)], "") }
+// truncateText cuts a text to maxText bytes of valid UTF-8. protobuf refuses a whole batch for one string that is not valid.
+func truncateText(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxText)], "") }
 
 // Close sends what is queued. A nil Tracer has nothing to send.
 func (t *Tracer) Close() {

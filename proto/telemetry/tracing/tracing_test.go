@@ -66,7 +66,7 @@ func TestEachStageHasTheSameTraceAndEachChangeItsOwn(t *testing.T) {
 	require.Equal(t, UIDOf("7c1d/1/drain/db-2ec/"), UIDOf("7c1d/1/remove/db-2ec/"))
 	others := []Change{{"bank", "db-0-dep-2", "7c1d", 1}, {"shop", "db-0-dep-3", "7c1d", 1}, {"shop", "db-0-dep-2", "9e0f", 1}, {"shop", "db-0-dep-2", "7c1d", 2}}
 	for _, other := range others {
-		require.NotEqual(t, update.root().trace, other.root().trace, other)
+		require.NotEqual(t, update.rootIDs().trace, other.rootIDs().trace, other)
 	}
 }
 

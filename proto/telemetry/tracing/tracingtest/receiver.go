@@ -38,10 +38,12 @@ type Receiver struct {
 
 // Start listens on the loopback address until the test ends.
 func Start(t *testing.T) *Receiver {
-	r, calls, paths := &Receiver{}, grpc.NewServer(), http.NewServeMux()
+	r := &Receiver{}
+	calls := grpc.NewServer()
+	paths := http.NewServeMux()
 	collector.RegisterTraceServiceServer(calls, r)
 	paths.Handle("/", calls)
-	paths.HandleFunc("POST /v1/traces", r.post)
+	paths.HandleFunc("POST /v1/traces", r.handlePost)
 	server := httptest.NewUnstartedServer(paths)
 	server.Config.Protocols = &http.Protocols{}
 	server.Config.Protocols.SetHTTP1(true)
@@ -52,32 +54,32 @@ func Start(t *testing.T) *Receiver {
 	return r
 }
 
-func (r *Receiver) post(w http.ResponseWriter, request *http.Request) {
+func (r *Receiver) handlePost(w http.ResponseWriter, request *http.Request) {
 	batch := &collector.ExportTraceServiceRequest{}
 	body, err := io.ReadAll(request.Body)
 	if err != nil || proto.Unmarshal(body, batch) != nil {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	r.keep(batch)
+	r.storeSpans(batch)
 	w.Header().Set("Content-Type", "application/x-protobuf") // an empty body is the response that accepts all
 }
 
 // Export takes a batch by gRPC.
 func (r *Receiver) Export(_ context.Context, batch *collector.ExportTraceServiceRequest) (*collector.ExportTraceServiceResponse, error) {
-	r.keep(batch)
+	r.storeSpans(batch)
 	return &collector.ExportTraceServiceResponse{}, nil
 }
 
-func (r *Receiver) keep(batch *collector.ExportTraceServiceRequest) {
+func (r *Receiver) storeSpans(batch *collector.ExportTraceServiceRequest) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, process := range batch.ResourceSpans {
-		service := texts(process.Resource.GetAttributes())["service.name"]
+		service := attributeTexts(process.Resource.GetAttributes())["service.name"]
 		for _, scope := range process.ScopeSpans {
 			for _, s := range scope.Spans {
 				r.spans = append(r.spans, Span{
-					Service: service, Name: s.Name, Failure: s.Status.GetMessage(), Attributes: texts(s.Attributes),
+					Service: service, Name: s.Name, Failure: s.Status.GetMessage(), Attributes: attributeTexts(s.Attributes),
 					Trace: hex.EncodeToString(s.TraceId), ID: hex.EncodeToString(s.SpanId), Parent: hex.EncodeToString(s.ParentSpanId),
 					Start: time.Unix(0, int64(s.StartTimeUnixNano)), End: time.Unix(0, int64(s.EndTimeUnixNano)),
 				})
@@ -86,18 +88,18 @@ func (r *Receiver) keep(batch *collector.ExportTraceServiceRequest) {
 	}
 }
 
-func texts(attributes []*common.KeyValue) map[string]string {
+func attributeTexts(attributes []*common.KeyValue) map[string]string {
 	all := map[string]string{}
 	for _, a := range attributes {
 		all[a.Key] = a.Value.GetStringValue()
-		if number, is := a.Value.GetValue().(*common.AnyValue_IntValue); is {
+		if number, ok := a.Value.GetValue().(*common.AnyValue_IntValue); ok {
 			all[a.Key] = fmt.Sprint(number.IntValue)
 		}
 	}
 	return all
 }
 
-// Spans are all that have arrived, by their start.
+// Spans returns all spans that have arrived, sorted by their start.
 func (r *Receiver) Spans() []Span {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -20,10 +20,10 @@ import (
 const byApplication = "assent_by_application"
 
 func init() {
-	balancer.Register(base.NewBalancerBuilder(byApplication, pickers{}, base.Config{}))
+	balancer.Register(base.NewBalancerBuilder(byApplication, pickerBuilder{}, base.Config{}))
 }
 
-// ForApplication sends the calls of the returned context to the replica that looks into the application.
+// ForApplication sends the calls of the returned context to the replica that evaluates the application.
 // That replica's address has the highest hash together with the application's name (rendezvous hashing).
 // So all callers agree, and a replica that comes or goes moves only its own applications.
 //
@@ -34,25 +34,26 @@ func ForApplication(ctx context.Context, cluster, namespace, name string) contex
 
 type routeKey struct{}
 
-// route is where the calls of one context have gone.
+// route records which replicas the calls of one context have gone to.
 type route struct {
 	application string
 	mu          sync.Mutex
 	tried       []string
 }
 
-// replica is one address with a connection that stands.
+// replica is one address with a ready connection.
 type replica struct {
 	address string
 	conn    balancer.SubConn
-	// late: a prompt call ended without an answer in time. It holds until any connection comes or goes, which is when pickers are recreated.
+	// late is true once a call with expectsQuickAnswer has timed out. It stays true until any connection comes or goes, which
+	// recreates the picker.
 	late atomic.Bool
 }
 
-type pickers struct{}
+type pickerBuilder struct{}
 
-// Build is called whenever a connection comes or goes.
-func (pickers) Build(info base.PickerBuildInfo) balancer.Picker {
+// Build creates a picker. gRPC calls it whenever a connection comes or goes.
+func (pickerBuilder) Build(info base.PickerBuildInfo) balancer.Picker {
 	if len(info.ReadySCs) == 0 {
 		return base.NewErrPicker(balancer.ErrNoSubConnAvailable)
 	}
@@ -70,15 +71,16 @@ type picker struct {
 	turn atomic.Uint32
 }
 
-// Pick never blocks.
+// Pick chooses the replica for a call: by the context's route, or else in turn. It never blocks.
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	r, ok := info.Ctx.Value(routeKey{}).(*route)
 	if !ok {
-		return balancer.PickResult{SubConn: p.replicas[int(p.turn.Add(1)%uint32(len(p.replicas)))].conn}, nil
+		next := p.turn.Add(1) % uint32(len(p.replicas))
+		return balancer.PickResult{SubConn: p.replicas[next].conn}, nil
 	}
-	chosen := r.next(p.replicas)
+	chosen := r.chooseReplica(p.replicas)
 	return balancer.PickResult{SubConn: chosen.conn, Done: func(done balancer.DoneInfo) {
-		if status.Code(done.Err) == codes.DeadlineExceeded && isPrompt(info) {
+		if status.Code(done.Err) == codes.DeadlineExceeded && expectsQuickAnswer(info) {
 			chosen.late.Store(true)
 		}
 	}}, nil
@@ -87,41 +89,44 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 // evaluateMethod is spelled out, since this package imports nothing of ours.
 const evaluateMethod = "/acm.v1.ClusterManagerService/Evaluate"
 
-// isPrompt says whether a sound replica answers the call in time. Other calls last as long as one team's tests, rules or servers
-// take, and must not move the applications of all teams.
-func isPrompt(info balancer.PickInfo) bool {
+// expectsQuickAnswer reports whether a healthy replica always answers the call in time. Other calls last as long as one team's tests,
+// rules or servers take, and their timeout must not move the applications of all teams.
+func expectsQuickAnswer(info balancer.PickInfo) bool {
 	sent, _ := metadata.FromOutgoingContext(info.Ctx)
 	return info.FullMethodName == evaluateMethod || len(sent.Get(lookupHeader)) > 0
 }
 
-// next prefers replicas that this context has not tried, then those that answer in time, then the highest hash.
-func (r *route) next(replicas []*replica) *replica {
+// chooseReplica returns the next replica for the route, and records it as tried. It prefers replicas that are not tried yet, then
+// those that answer in time, then the highest hash. Once all are tried, it starts over.
+func (r *route) chooseReplica(replicas []*replica) *replica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !slices.ContainsFunc(replicas, func(c *replica) bool { return !slices.Contains(r.tried, c.address) }) {
+	isUntried := func(c *replica) bool { return !slices.Contains(r.tried, c.address) }
+	if !slices.ContainsFunc(replicas, isUntried) {
 		r.tried = nil
 	}
 	var best *replica
 	var highest [3]uint64
 	for _, c := range replicas {
-		rank := [3]uint64{one(!slices.Contains(r.tried, c.address)), one(!c.late.Load()), hash(r.application, c.address)}
+		rank := [3]uint64{boolToUint(isUntried(c)), boolToUint(!c.late.Load()), rendezvousHash(r.application, c.address)}
 		if best == nil || slices.Compare(rank[:], highest[:]) > 0 {
-			best, highest = c, rank
+			best = c
+			highest = rank
 		}
 	}
 	r.tried = append(r.tried, best.address)
 	return best
 }
 
-func one(yes bool) uint64 {
+func boolToUint(yes bool) uint64 {
 	if yes {
 		return 1
 	}
 	return 0
 }
 
-// hash is the same in every process and release: another one would move every application once.
-func hash(application, address string) uint64 {
+// rendezvousHash must return the same in every process and release. A different hash would move every application once.
+func rendezvousHash(application, address string) uint64 {
 	sum := sha256.Sum256([]byte(application + "@" + address))
 	return binary.BigEndian.Uint64(sum[:8])
 }
