@@ -22,17 +22,17 @@ const (
 	defaultPodInfoFile = "/etc/podinfo/annotations"
 	// podInfoInterval is how often an agent reads that file.
 	podInfoInterval = 500 * time.Millisecond
-	// defaultUndoAfter is how long a need must be gone to count as canceled.
+	// defaultUndoAfter is how long an action must be absent from assent.dev/needs before the agent undoes it.
 	defaultUndoAfter = 15 * time.Second
 )
 
 func agentCommand(env Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "agent",
-		Short: "Run beside an application's members and prepare what policies ask for",
+		Short: "Run a sidecar that prepares a database for a pod's change, such as by moving the leader",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return errors.New("say for which system: acm agent elasticsearch, etcd, galera, mongodb, mysql, patroni, redis or redis-cluster")
+			return errors.New("name a system: acm agent elasticsearch, etcd, galera, mongodb, mysql, patroni, redis or redis-cluster")
 		},
 	}
 	cmd.AddCommand(append(otherAgents(env), etcdAgentCommand(env), installCommand())...)
@@ -43,9 +43,9 @@ func etcdAgentCommand(env Env) *cobra.Command {
 	o := etcd.Options{Loop: agentLoop(env)}
 	cmd := &cobra.Command{
 		Use:   "etcd --endpoints URL",
-		Short: "Add and remove members and move leadership, as the pod's annotation assent.dev/needs says",
-		Long: `Run beside each etcd member, and do what the pod's annotation assent.dev/needs asks for: member.add, member.remove and
-leader.transfer. The agent does nothing unasked, keeps a majority, and undoes what is canceled.`,
+		Short: "Add and remove etcd members, and transfer leadership",
+		Long: `Run as a sidecar of each etcd member, and carry out the actions in the pod's annotation assent.dev/needs: member.add,
+member.remove and leader.transfer. The agent acts only on that annotation, keeps a majority, and undoes a canceled action.`,
 		Args: cobra.NoArgs,
 		RunE: untilSignal(func(ctx context.Context) error {
 			if len(o.Endpoints) == 0 {
@@ -55,10 +55,10 @@ leader.transfer. The agent does nothing unasked, keeps a majority, and undoes wh
 			return nil
 		}),
 	}
-	cmd.Flags().StringSliceVar(&o.Endpoints, "endpoints", nil, "client URLs of members, that of the member in this pod first")
-	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long a need must be gone to count as canceled")
+	cmd.Flags().StringSliceVar(&o.Endpoints, "endpoints", nil, "client URLs of the members, starting with the member in this pod")
+	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long an action must be absent from assent.dev/needs before the agent undoes it")
 	addPodFlags(cmd, &o.PodInfo, &o.TLS)
-	cmd.Flags().StringVar(&o.Secrets.Dir, "secrets", "", "folder with username and password of a user with the role root; also ca.crt, tls.crt and tls.key in place of the flags for them")
+	cmd.Flags().StringVar(&o.Secrets.Dir, "secrets", "", "folder with username and password of a user with the role root; its ca.crt, tls.crt and tls.key replace --cacert, --cert and --key")
 	cmd.AddCommand(etcdInitCommand(env))
 	return cmd
 }
@@ -67,7 +67,7 @@ func etcdInitCommand(env Env) *cobra.Command {
 	o := etcd.InitOptions{Clock: clock.RealClock{}, Log: agentLog(env)}
 	cmd := &cobra.Command{
 		Use:   "init --name NAME --data-dir DIR",
-		Short: "As an init container: put a former member's data aside, and keep a member whose data is gone from starting",
+		Short: "Run as an init container: move a former member's data aside, and block the start of a member that has lost its data",
 		Args:  cobra.NoArgs,
 		RunE:  untilSignal(func(ctx context.Context) error { return etcd.Init(ctx, o) }),
 	}
@@ -88,7 +88,7 @@ func agentLoop(env Env) agent.Loop {
 // addPodFlags adds --pod-annotations, and the TLS flags for connections to the members.
 func addPodFlags(cmd *cobra.Command, file *string, tls *credentials.Files) {
 	addPodInfoFlag(cmd, file)
-	cmd.Flags().StringVar(&tls.CA, "cacert", "", "CA of the members; empty: plain connections, or the system's")
+	cmd.Flags().StringVar(&tls.CA, "cacert", "", "CA of the members; empty: no TLS, or the system's CAs")
 	cmd.Flags().StringVar(&tls.Cert, "cert", "", "client certificate")
 	cmd.Flags().StringVar(&tls.Key, "key", "", "key of the client certificate")
 }

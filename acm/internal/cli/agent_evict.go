@@ -21,7 +21,7 @@ import (
 const defaultServiceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 func addAccountFlag(cmd *cobra.Command, accountDir *string) {
-	cmd.Flags().StringVar(accountDir, "service-account", defaultServiceAccountDir, "directory with the token of an account that may evict this pod")
+	cmd.Flags().StringVar(accountDir, "service-account", defaultServiceAccountDir, "directory with the token of a ServiceAccount that may evict this pod")
 }
 
 // evictOwnPod requests an eviction of the pod, so that it is recreated. A 429 is no error: the eviction usually has to wait for an
@@ -29,7 +29,7 @@ func addAccountFlag(cmd *cobra.Command, accountDir *string) {
 func evictOwnPod(ctx context.Context, accountDir, pod string) error {
 	namespace, err := os.ReadFile(filepath.Join(accountDir, "namespace"))
 	if err != nil {
-		return fmt.Errorf("reading the pod's account: %w", err)
+		return fmt.Errorf("reading the pod's ServiceAccount: %w", err)
 	}
 	client, err := kubernetes.NewForConfig(&rest.Config{
 		Host:            "https://" + net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")),

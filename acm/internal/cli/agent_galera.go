@@ -21,9 +21,9 @@ func galeraAgentCommand(env Env) *cobra.Command {
 	account := ""
 	cmd := &cobra.Command{
 		Use:   "galera --pod NAME --data-dir DIR --address IP --peers HOST,... -- mariadbd ARGUMENTS",
-		Short: "Start a Galera member from the position that its data has, and never bootstrap a second cluster",
-		Long: `Start a Galera member from the position that its data has, and join the members that run. After a full outage the agent
-reports that position and waits. It bootstraps the cluster only when an approval says so.`,
+		Short: "Start a Galera member from its recovered position, without ever bootstrapping a second cluster",
+		Long: `Start a Galera member from the position that is recovered from its data, and join the running members. After a full outage,
+the agent reports that position and waits. It bootstraps the cluster only when the policy approves that.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, server []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
@@ -49,7 +49,7 @@ reports that position and waits. It bootstraps the cluster only when an approval
 	f.StringVar(&o.DataDir, "data-dir", "", "the server's data directory")
 	f.StringVar(&o.Address, "address", "", "this pod's IP address")
 	f.StringSliceVar(&o.Peers, "peers", nil, "names or addresses of the members; the set's headless Service names all of them")
-	f.StringVar(&o.FirstSQL, "first-sql", "", "file with statements for a cluster that begins without data")
+	f.StringVar(&o.FirstSQL, "first-sql", "", "file with SQL statements to run when the cluster starts without data")
 	addAccountFlag(cmd, &account)
 	addPodInfoFlag(cmd, &o.PodInfo)
 	requireFlags(cmd, "pod", "data-dir", "address", "peers")

@@ -12,7 +12,7 @@ import (
 func installCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "install FILE",
-		Short: "As an init container: copy this binary to a volume, for a container of another image",
+		Short: "Run as an init container: copy this binary to a volume, so that a container with another image can run it",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			self, err := os.Executable()

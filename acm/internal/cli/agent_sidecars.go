@@ -43,8 +43,8 @@ func sidecarCommand(env Env, use, short string, o *agent.Sidecar, run func(conte
 	f := cmd.Flags()
 	f.StringVar(&o.Pod, "pod", "", "this pod's name")
 	f.StringVar(&o.Server, "server", "", "HOST:PORT of the server in this pod")
-	f.StringVar(&o.Secrets.Dir, "secrets", "", "folder with username, password, ca.crt, tls.crt and tls.key, as far as the servers want them")
-	f.StringVar(&o.Namespace, "namespace", os.Getenv("POD_NAMESPACE"), "this pod's; a server may show a certificate for any Service there")
+	f.StringVar(&o.Secrets.Dir, "secrets", "", "folder with the files that the servers require, out of username, password, ca.crt, tls.crt and tls.key")
+	f.StringVar(&o.Namespace, "namespace", os.Getenv("POD_NAMESPACE"), "this pod's namespace; a server's certificate may be for any Service in it")
 	addPodInfoFlag(cmd, &o.PodInfo)
 	requireFlags(cmd, "pod", "server")
 	return cmd
@@ -78,13 +78,13 @@ func patroniAgentCommand(env Env) *cobra.Command {
 
 func elasticsearchAgentCommand(env Env) *cobra.Command {
 	var o elasticsearch.Options
-	cmd := sidecarCommand(env, "elasticsearch --pod NAME --server HOST:PORT", "Move the shards off a node of Elasticsearch or OpenSearch that is to leave, and undo that afterwards",
+	cmd := sidecarCommand(env, "elasticsearch --pod NAME --server HOST:PORT", "Move the shards off an Elasticsearch or OpenSearch node before it leaves, and undo that afterwards",
 		&o.Sidecar, func(ctx context.Context) error {
 			elasticsearch.Run(ctx, o)
 			return nil
 		})
 	cmd.Aliases = []string{"opensearch"}
-	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long the need to leave must be gone to count as canceled")
+	cmd.Flags().DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long the request to leave must be absent from assent.dev/needs before the agent undoes it")
 	return cmd
 }
 
@@ -118,9 +118,9 @@ func mongodbAgentCommand(env Env) *cobra.Command {
 			return mongodb.Run(ctx, o)
 		})
 	f := cmd.Flags()
-	f.StringVar(&o.Host, "host", "", "HOST:PORT at which members and clients reach the server, also after its pod was replaced")
+	f.StringVar(&o.Host, "host", "", "HOST:PORT at which members and clients reach the server, which must stay the same when its pod is recreated")
 	f.StringVar(&o.ReplicaSet, "replica-set", "", "mongod's --replSet")
-	f.DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long the need to leave must be gone to count as canceled")
+	f.DurationVar(&o.UndoAfter, "undo-after", defaultUndoAfter, "how long the request to leave must be absent from assent.dev/needs before the agent undoes it")
 	addMemberFlags(cmd, &o.Peers, &o.Readiness)
 	requireFlags(cmd, "host", "replica-set")
 	return cmd

@@ -38,16 +38,16 @@ func buildCommand() *cobra.Command {
 	var key bundle.SigningKey
 	cmd := &cobra.Command{
 		Use:   "build DIR -o FILE",
-		Short: "Write a bundle as a tarball, without its tests",
-		Long: `Write the bundle in the folder DIR as a tarball, as opa build -b does, without its tests, and sign it when a key is given.
-Test it first: acm test DIR. FILE is replaced in one step, so it may lie in the bundle directory of a running ACM.`,
+		Short: "Build a tarball of a bundle, without its tests",
+		Long: `Build a tarball of the bundle in DIR without its tests, as opa build -b does. With --signing-key, also sign it.
+Test the bundle first with acm test DIR. FILE is replaced atomically, so it may be in the bundle directory of a running ACM.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			if key.Path == "" && cmd.Flags().Changed("signing-algorithm") {
 				return errors.New("--signing-algorithm is given without a key, so nothing would be signed; add --signing-key FILE")
 			}
 			if !strings.HasSuffix(file, ".tar.gz") {
-				return fmt.Errorf("--output is %q, want a name that ends in .tar.gz: an ACM reads no other", file)
+				return fmt.Errorf("--output is %q, want a name that ends in .tar.gz: an ACM ignores other files", file)
 			}
 			return replaceFile(file, func(out io.Writer) error { return bundle.Build(out, dirs[0], key) })
 		},
@@ -85,9 +85,9 @@ func verifyCommand() *cobra.Command {
 	var file bundle.KeyFile
 	cmd := &cobra.Command{
 		Use:   "verify FILE --verification-key FILE",
-		Short: "Tell whether a bundle is as it was signed",
-		Long: `Tell whether every file that an ACM reads of a bundle, a tarball or a folder, is as it was signed, and none is missing. The exit
-code is 1 when not.`,
+		Short: "Verify a bundle's signature",
+		Long: `Verify the signature of a bundle, which is a tarball or a folder. Every file that an ACM reads must match the signature, and no
+signed file may be missing. Otherwise the exit code is 1.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if file.Path == "" {

@@ -15,10 +15,12 @@ func checkCommand() *cobra.Command {
 	var key bundle.KeyFile
 	cmd := &cobra.Command{
 		Use:   "check DIR...",
-		Short: "Show what is wrong with bundles, line by line",
-		Long: `Take each bundle through the same gate as acm test and acm serve. Print what is wrong, with the place, the line as it is
-written, and what to write instead, and one line for each bundle. Warnings block nothing. The exit code is 1 when a bundle
-is refused, and also, though acm serve would take it, when it has no tests or when its tests reach none of its rules.`,
+		Short: "Validate bundles, and show each problem with its source line",
+		Long: `Validate each bundle as acm test and acm serve do. Print each problem with its file, its source line and a suggested fix, and then
+one summary line for each bundle. Warnings do not fail the command.
+
+The exit code is 1 if a bundle is refused. It is also 1 if a bundle has no tests, or if its tests reach none of its rules,
+although acm serve would load such a bundle.`,
 		Example: "  acm check ledger\n  acm check bundles",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {

@@ -93,7 +93,7 @@ func TestCheckAndTestRefuseTwoBundlesOfOnePolicy(t *testing.T) {
 	for _, command := range []string{"check", "test"} {
 		code, out := acm(command, dir)
 		require.Equal(t, 1, code, out)
-		require.Contains(t, out, "policy redis is given by redis and redis-old; keep one: FAILED, a running ACM takes none of them\n")
+		require.Contains(t, out, "policy redis is given by redis and redis-old; keep one: FAILED, a running ACM loads none of them\n")
 		require.NotContains(t, out, "policy other is given")
 	}
 }

@@ -222,7 +222,7 @@ func TestEvalTellsWhatIsWrongWithItsFiles(t *testing.T) {
 		"a phase there is none of":     {strings.Replace(well, `"phase": "Running"`, `"phase": "Runnin"`, 1), "type: deployment\npod: etcd-1\n", `facts.json:4: unknown pods.etcd-0.phase "Runnin"; did you mean "Running"? Known: `},
 		"facts no JSON":                {"x", "type: deployment\npod: etcd-1\n", `facts.json:1: the document is a text, want keys with values`},
 		"facts cut short":              {well[:strings.Index(well, `"Running`)], "type: deployment\npod: etcd-1\n", "facts.json:4: reading facts: unexpected end of JSON input"},
-		"no time":                      {`{"pods": {}, "nodes": {}, "collectors": {}, "raw": {}}`, "type: scale-out\npod: etcd-1\n", "give one with --now"},
+		"no time":                      {`{"pods": {}, "nodes": {}, "collectors": {}, "raw": {}}`, "type: scale-out\npod: etcd-1\n", "set the time with --now"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out := eval(t, c.facts, c.operation)
@@ -242,7 +242,7 @@ func TestEvalTakesTheReplicasFromTheFactsWhenOnlyTheBudgetIsGiven(t *testing.T) 
 }
 
 func TestEvalWarnsOfPodsThatTheFactsDoNotKnow(t *testing.T) {
-	const warning = "acm: warning: the facts know no pod "
+	const warning = "acm: warning: the facts have no pod "
 	for operation, want := range map[string]string{
 		"type: deployment\npod: ectd-1\n":                                               warning + `"ectd-1"; the nearest names are: etcd-1, etcd-0, etcd-2` + "\n",
 		"type: deployment\npod: etcd-1\nin_flight: [{type: deployment, pod: etdc-0}]\n": warning + `"etdc-0"; the nearest names are: `,
@@ -263,7 +263,7 @@ func TestEvalWarnsOfPodsThatTheFactsDoNotKnow(t *testing.T) {
 
 func TestTheAgentSaysWhatItLacks(t *testing.T) {
 	for want, args := range map[string][]string{
-		"say for which system: acm agent elasticsearch, etcd":        {"agent"},
+		"name a system: acm agent elasticsearch, etcd":               {"agent"},
 		"--endpoints is needed":                                      {"agent", "etcd"},
 		`required flag(s) "data-dir" not set`:                        {"agent", "etcd", "init", "--name", "a"},
 		"reading the pod's annotations: open /nowhere: no such file": {"agent", "etcd", "init", "--name", "a", "--data-dir", "d", "--pod-annotations", "/nowhere"},

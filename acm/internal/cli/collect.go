@@ -39,18 +39,18 @@ func collectCommand() *cobra.Command {
 	var o collectOptions
 	cmd := &cobra.Command{
 		Use:   "collect --bundle DIR (--pod NAME=HOST[:PORT]... | --application NAME)",
-		Short: "Run a bundle's collectors once, and show the facts and what is unknown",
-		Long: `Run a bundle's collectors once, as serve would. Print the facts, and what is unknown and why. No ACM has to run.
+		Short: "Run a bundle's collectors once, and show the facts",
+		Long: `Run a bundle's collectors once, as acm serve would. Print the facts, and the reason for each unknown fact. This needs no running ACM.
 
-With --pod, each named server counts as a pod that runs and is ready. A port is that of the bundle's collectors; a
-second port of a system is an --annotation. Without --pod, the pods of --application are read from Kubernetes. Their IP
+With --pod, each named server counts as a running, ready pod. PORT is the port that the bundle's collectors connect to. If the
+system has a second port, give it with --annotation. Without --pod, the pods of --application are read from Kubernetes. Their IP
 addresses must be reachable from here; if they are not, forward their ports and use --pod.
 
-For a Policy's file, spec.connection.ports applies, unless --pod or --annotation gives that port. Its Secrets are not read.
+For a Policy's file, spec.connection.ports applies, unless --pod or --annotation gives that port. The Policy's Secrets are not read.
 
-The command sees one moment. So a leader counts as new, and RabbitMQ's replicas may count as behind while clients write.
+The command collects only once. So a leader counts as newly elected, and RabbitMQ's replicas may count as behind while clients write.
 
--o json prints the facts as "acm eval --facts" reads them. The exit code is 1 when a collector fails as a whole.`,
+-o json prints the facts as "acm eval --facts" reads them. The exit code is 1 if a collector fails as a whole.`,
 		Example: "  acm collect --bundle bundles/etcd --pod etcd-0=127.0.0.1:2379\n" +
 			"  acm collect --bundle ledger --namespace shop --application ledger -o json > facts.json",
 		Args: cobra.NoArgs,

@@ -21,7 +21,7 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 	var unknown []string
 	members := maps.Collect(s.Members().All())
 	if len(members) == 0 {
-		unknown = append(unknown, "members\tno collector of the bundle asks for them, or no server told")
+		unknown = append(unknown, "members\tno collector of the bundle reads them, or no server reported them")
 	} else {
 		fmt.Fprintln(w, "MEMBER\tROLE\tVOTER\tHEALTHY\tCAUGHT UP\tLAG")
 	}
@@ -34,16 +34,16 @@ func printFacts(out io.Writer, s *facts.Snapshot) error {
 	e := s.Election()
 	switch {
 	case e == nil:
-		unknown = append(unknown, "election\tno collector of the bundle asks who leads, or no server told")
+		unknown = append(unknown, "election\tno collector of the bundle reads the leader, or no server reported it")
 	case e.Leader != "":
 		fmt.Fprintf(w, "\n%s leads.\n", e.Leader)
 	case e.InProgress:
-		fmt.Fprintln(w, "\nNobody leads: an election runs.")
+		fmt.Fprintln(w, "\nThere is no leader: an election is in progress.")
 	default:
-		fmt.Fprintln(w, "\nNobody leads, and nobody can be elected.")
+		fmt.Fprintln(w, "\nThere is no leader, and none can be elected.")
 	}
 	if s.Shards() == nil {
-		unknown = append(unknown, "shards\tno collector of the bundle asks for them, or no server told")
+		unknown = append(unknown, "shards\tno collector of the bundle reads them, or no server reported them")
 	} else {
 		printShards(w, maps.Collect(s.Shards().All()))
 	}

@@ -31,8 +31,8 @@ func (c *connection) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&c.address, "address", "", "gRPC address of the ACM, for example localhost:50051")
 	addTLSFlags(cmd, &c.tls)
-	f.StringVar(&c.serverName, "tls-server-name", "", "name in the ACM's certificate, if --address says another, for example assent-acm.assent-system.svc")
-	f.StringVar(&c.cluster, "cluster", "default", "cluster of the application, as its operator calls it (--cluster), for example prod")
+	f.StringVar(&c.serverName, "tls-server-name", "", "name in the ACM's certificate, if it differs from --address, for example assent-acm.assent-system.svc")
+	f.StringVar(&c.cluster, "cluster", "default", "cluster of the application, as in its operator's flag --cluster, for example prod")
 	f.StringVarP(&c.namespace, "namespace", "n", "", "namespace of the application, for example shop")
 	f.StringVar(&c.application, "application", "", "name of the application, for example ledger")
 	f.DurationVar(&c.timeout, "timeout", 10*time.Second, "how long to wait for the answer, for example 30s")
@@ -72,10 +72,10 @@ func (c *connection) callError(err error) error {
 	s := status.Convert(err)
 	hint := ""
 	if transport.WantsTLS(s.Message()) {
-		hint = "; it seems to want TLS: --tls-cert, --tls-key and --tls-ca, or their folder in $ASSENT_TLS"
+		hint = "; the ACM seems to require TLS: add --tls-cert, --tls-key and --tls-ca, or set $ASSENT_TLS to their folder"
 	}
 	if c.serverName == "" && strings.Contains(s.Message(), "certificate is valid for") {
-		hint = "; name it as its certificate does: --tls-server-name"
+		hint = "; set --tls-server-name to a name in the ACM's certificate"
 	}
 	return fmt.Errorf("asking the ACM at %s: %s: %s%s", c.address, s.Code(), s.Message(), hint)
 }

@@ -54,11 +54,13 @@ func evalCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "eval --bundle DIR --facts FILE --operation FILE",
 		Short: "Evaluate one operation offline, as a running ACM would",
-		Long: `Evaluate one operation with a bundle and recorded facts, on the same path as serve: load gate (but no tests), order, freshness
-of the facts, derivation of the input, evaluation, combining.
+		Long: `Evaluate one operation with a bundle and recorded facts, as acm serve does: validate the bundle (without running its tests),
+order the steps, check the age of the facts, build the input, evaluate the rules, and combine their results.
 
---facts is the facts document of the policy contract (data.facts), as acm inspect --facts or acm.testing.world write it. One
-written by hand may leave out "collectors": all that the bundle wants count as heard at the time that is evaluated at. --operation is YAML or JSON; only type and pod are needed:
+--facts is the facts document of the policy contract (data.facts), as acm inspect --facts or acm.testing.world write it.
+A handwritten document may leave out "collectors". All of the bundle's collectors then count as having just delivered.
+
+--operation is YAML or JSON. Only type and pod are required:
 
   type: disruption              # scale-out, scale-in, deployment, disruption, swap
   pod: etcd-1
@@ -73,7 +75,7 @@ written by hand may leave out "collectors": all that the bundle wants count as h
   disabled: [{name: quorum, why: known to be safe tonight}]
 
 --now is RFC 3339 or Unix seconds; the default is when the newest facts were collected, so that recorded facts are fresh.
-The exit code is 0 whatever the verdict, and 1 when there is none.`,
+The exit code is 0 for any verdict, and 1 if the operation cannot be evaluated.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.warnings = cmd.ErrOrStderr()
@@ -123,7 +125,7 @@ func (o *offlineOptions) evaluateOperation(ctx context.Context, policy contract.
 	}
 	state := file.toState(name, seen, now)
 	for _, pod := range unknownPods(state, seen) {
-		fmt.Fprintln(o.warnings, "acm: warning: the facts know no pod", pod)
+		fmt.Fprintln(o.warnings, "acm: warning: the facts have no pod", pod)
 	}
 	entries := evaluateOnce(ctx, policy, seen, state, now)
 	// The steps in flight come first, then the operation itself.
@@ -188,7 +190,7 @@ func evaluationTime(at string, seen *facts.Snapshot) (time.Time, error) {
 		newest = max(newest, c.AsOf)
 	}
 	if newest == 0 {
-		return time.Time{}, errors.New("the facts carry no time; give one with --now")
+		return time.Time{}, errors.New("the facts have no timestamp; set the time with --now")
 	}
 	return timeFromUnix(newest), nil
 }

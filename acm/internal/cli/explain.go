@@ -27,12 +27,12 @@ func explainCommand() *cobra.Command {
 	var o explainOptions
 	cmd := &cobra.Command{
 		Use:   "explain --bundle DIR (--facts FILE --operation FILE | --log FILE --id DECISION)",
-		Short: "Show which rule gave each reason of a decision, and what it looked at",
-		Long: `Show for each reason of one decision the rule that gave it, with file, line and title, and everything that the rule
-and its helpers looked at. The facts that decided come first, and an absent fact comes with its cause.
-For an approval show the checks and rules that could have objected and did not.
+		Short: "Show the rule behind each reason of a decision, and the values that it read",
+		Long: `For each reason of one decision, show the rule that gave it, with file, line and title. Also show every value that the rule and
+its helpers read. The deciding facts come first, and an absent fact is shown with its cause.
+For an approval, show the checks and rules that could have objected and did not.
 
-The decision is made offline from --facts and --operation, as eval makes it, or taken from a decision log.`,
+The decision is evaluated offline from --facts and --operation, as acm eval does, or is read from a decision log.`,
 		Example: "  acm explain --bundle ledger --facts facts.json --operation operation.yaml\n  acm explain --bundle ledger --log decisions.jsonl --id 0d3f",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -43,7 +43,7 @@ The decision is made offline from --facts and --operation, as eval makes it, or 
 	f := cmd.Flags()
 	o.addFlags(f)
 	f.StringVar(&o.log, "log", "", "decision log that holds the decision, plain or gzip, - for standard input; for example decisions.jsonl")
-	f.StringVar(&o.id, "id", "", "id of the decision in the log (decision_id), or how it begins, for example 0d3f")
+	f.StringVar(&o.id, "id", "", "id of the decision in the log (decision_id), or a prefix of it, for example 0d3f")
 	requireFlags(cmd, "bundle")
 	cmd.MarkFlagsRequiredTogether("facts", "operation")
 	cmd.MarkFlagsRequiredTogether("log", "id")
@@ -129,7 +129,7 @@ func findDecision(in io.Reader, log, id string) (*decisionlog.Record, error) {
 		return nil, err
 	case len(others) > 0:
 		examples := append([]string{found.ID}, others[:min(maxOthers, len(others))]...)
-		return nil, fmt.Errorf("%s has %d decisions whose id begins with %q, such as %s; give more of it",
+		return nil, fmt.Errorf("%s has %d decisions whose id begins with %q, such as %s; give a longer prefix",
 			log, len(others)+1, id, strings.Join(examples, ", "))
 	case found == nil && broken != nil:
 		return nil, fmt.Errorf("%s has no decision with the id %q among those that can be read; %w", log, id, broken)
@@ -218,7 +218,7 @@ func describeRead(l explain.Read) string {
 
 // printPassedChecks prints the checks and rules that could have objected to an approved step.
 func (e explanationPrinter) printPassedChecks() {
-	fmt.Fprintln(e.out, "\non, and without an objection:")
+	fmt.Fprintln(e.out, "\nchecks and rules that did not object:")
 	checks := e.replay.Checks()
 	for _, name := range slices.Sorted(maps.Keys(checks)) {
 		options, err := json.Marshal(checks[name])

@@ -62,7 +62,7 @@ own.node: a busy node
 
 approved by app/policy.rego:9
 
-on, and without an objection:
+checks and rules that did not object:
   check budget {"set":{"max_unavailable":1}}
   check operations {"types":["deployment"]}
   rule app/policy.rego:13 Busy nodes keep their pods
@@ -74,7 +74,7 @@ operations.not_covered: this policy does not cover scale-in; checks.operations.t
   input.operation.type = "scale-in"
   input.options.operations.types = ["deployment"]
 `},
-		"a disabled check": {"type: deployment\npod: app-0\ndisabled: [{name: budget, why: night}]\n", "on, and without an objection:\n  check operations"},
+		"a disabled check": {"type: deployment\npod: app-0\ndisabled: [{name: budget, why: night}]\n", "checks and rules that did not object:\n  check operations"},
 		"the ACM":          {"type: deployment\npod: app-0\nin_flight: [{type: deployment, pod: app-1}]\n", "cap.full: "},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestExplainFindsADecisionInALog(t *testing.T) {
 		want string
 	}{
 		"no such decision": {[]string{"--log", file, "--id", "x"}, `log has no decision with the id "x"`},
-		"two such":         {[]string{"--log", named, "--id", "0d"}, `log has 2 decisions whose id begins with "0d", such as 0d3f-1, 0d4a-2; give more of it`},
+		"two such":         {[]string{"--log", named, "--id", "0d"}, `log has 2 decisions whose id begins with "0d", such as 0d3f-1, 0d4a-2; give a longer prefix`},
 		"an empty id":      {[]string{"--log", file, "--id", ""}, `log has no decision with the id ""`},
 		"a cut line":       {[]string{"--log", cut, "--id", id}, "among those that can be read; "},
 		"another version":  {[]string{"--log", less, "--id", id}, "acm: not known: the recorded request has no input.target.goes_down"},

@@ -60,12 +60,12 @@ FILE may be - for the standard input. DIR must not exist, or be empty.`,
 			if err := writeFolder(args[1], files); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%[1]s: written\ntest it: opa test %[1]s\nthe way back: acm policy %[1]s\n", args[1])
+			fmt.Fprintf(cmd.OutOrStdout(), "%[1]s: written\ntest it: opa test %[1]s\nconvert it back to a Policy: acm policy %[1]s\n", args[1])
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "name of the Policy, if the file has several")
-	cmd.Flags().StringVar(&bundlePath, "bundle", "", "folder or tarball of the bundle that the Policy extends or downloads, if that is no shipped one")
+	cmd.Flags().StringVar(&bundlePath, "bundle", "", "folder or tarball of the bundle that the Policy extends or downloads, unless it is a shipped bundle")
 	return cmd
 }
 
@@ -130,7 +130,7 @@ func baseBundleOf(p *v1alpha1.Policy, policyDir, bundlePath string) (*bundle.Con
 	case p.Spec.Extends != "":
 		return extendedBundle(policyDir, p.Spec.Extends)
 	case p.Spec.Bundle.Files == nil:
-		return nil, errors.New("spec.bundle: its files are elsewhere; give the bundle's folder or tarball, to acm export as --bundle, or run kubectl apply --dry-run=server")
+		return nil, errors.New("spec.bundle: the Policy does not contain the bundle's files; use the bundle's folder or tarball (with acm export, as --bundle), or run kubectl apply --dry-run=server")
 	}
 	return teampolicy.Inline(p.Spec.Bundle)
 }
@@ -181,7 +181,7 @@ func importPolicy(ctx context.Context, dir string) (p policyDocument, base *bund
 		all, err = appendPolicies(nil, []byte(o.Policy))
 	}
 	if err != nil || len(all) != 1 {
-		return p, nil, fmt.Errorf("%s is not as acm export wrote it; export the Policy again", filepath.Join(dir, originFile))
+		return p, nil, fmt.Errorf("%s has changed since acm export wrote it; export the Policy again", filepath.Join(dir, originFile))
 	}
 	p = all[0]
 	files := map[string][]byte{}
@@ -230,7 +230,7 @@ func importWholeBundle(ctx context.Context, p policyDocument, base, folder *bund
 	case err != nil || maps.EqualFunc(written, folder.All(), bundle.SameText):
 		return p, base, err
 	case p.Spec.Bundle.Files == nil:
-		return p, nil, errors.New("the Policy's bundle is elsewhere, so the edits cannot go into it; publish the folder there, as acm bundle build packs it")
+		return p, nil, errors.New("the Policy does not contain its bundle's files, so it cannot take the edits; pack the folder with acm bundle build, and publish it where spec.bundle points")
 	}
 	p.text = ""
 	p.Spec.Bundle.Files = textsOf(folder.All())

@@ -28,15 +28,15 @@ func inspectCommand() *cobra.Command {
 	var o inspectOptions
 	cmd := &cobra.Command{
 		Use:   "inspect --address HOST:PORT [--namespace NAMESPACE --application NAME] [--facts | --watch]",
-		Short: "Show what a running ACM sees: applications, facts and their last changes, approvals, a candidate's record",
-		Long: `Show what a running ACM sees. Without an application: the applications of all its replicas.
-With one: how fresh its facts are, what changed last, which approvals count as under way, and how a candidate bundle did.
+		Short: "Show the applications, facts and approvals of a running ACM",
+		Long: `Show the state of a running ACM. Without --application, list the applications of all its replicas. With --application, show the
+age of the facts, their last changes, the approvals that count as in flight, and how a candidate bundle compares.
 
---facts prints only the facts, in the form that "acm eval --facts" reads: what is so now can be tried on an edited bundle.
---watch prints each decision as it is made, until it is stopped.
+--facts prints only the facts, in the form that "acm eval --facts" reads. Use it to try an edited bundle on the current facts.
+--watch prints each decision as it is made, until you stop it.
 
-An ACM with TLS wants a client certificate. Name its files by flags, or set ASSENT_TLS to a folder with the three files of
-the Secret assent-ask.`,
+An ACM with TLS requires a client certificate. Give its files with the --tls flags, or set ASSENT_TLS to a folder with the three
+files of the Secret assent-ask.`,
 		Example: "  kubectl -n assent-system port-forward deploy/assent-acm 50051 &\n" +
 			"  acm inspect --address localhost:50051\n" +
 			"  acm inspect --address localhost:50051 --namespace shop --application ledger\n" +
@@ -60,7 +60,7 @@ func (o *inspectOptions) inspectACM(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	if o.facts && o.application == "" {
-		return errors.New("--facts are those of one application: add --namespace and --application")
+		return errors.New("--facts needs an application: add --namespace and --application")
 	}
 	conn, err := o.newClient()
 	if err != nil {

@@ -69,7 +69,7 @@ func TestInspectShowsWhatARunningACMSees(t *testing.T) {
 
 	code, out := inspect(one...)
 	require.Equal(t, 1, code)
-	require.Contains(t, out, "nobody has asked this ACM about the application")
+	require.Contains(t, out, "no operator has asked this ACM about the application")
 	code, out = acm("preview", "--address", address, "--namespace", "default", "--application", "app", "--policy", "app", "--type", "deployment", "--pod", "app-0")
 	require.Zero(t, code, out)
 	code, _ = inspect(one...)
@@ -103,7 +103,7 @@ func TestInspectShowsWhatARunningACMSees(t *testing.T) {
 		args []string
 		want string
 	}{
-		"facts of whom":    {[]string{"--facts"}, "--facts are those of one application: add --namespace and --application"},
+		"facts of whom":    {[]string{"--facts"}, "--facts needs an application: add --namespace and --application"},
 		"half a name":      {[]string{"--namespace", "default"}, "[application]"},
 		"no such format":   {[]string{"--output", "xml"}, `--output is "xml", want table or json`},
 		"facts that go on": {append(one, "--facts", "--watch"), "none of the others can be"},

@@ -48,10 +48,12 @@ func newCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Write a bundle that passes its tests, to start from",
-		Long: `Write the folder of a new bundle: manifest, policy, thresholds, tests and a README. It passes acm test and opa test
-as it is. A hyphen in NAME becomes an underscore in the package. So the bundle session-cache is the policy session_cache
-when the ACM loads it, and session-cache when acm policy ships it as a Policy.`,
+		Short: "Create a new bundle with passing tests",
+		Long: `Create the folder of a new bundle, with a manifest, a policy, thresholds, tests and a README. It passes acm test and opa test
+unchanged.
+
+A hyphen in NAME becomes an underscore in the Rego package. So the bundle session-cache is the policy session_cache when the ACM
+loads it, and session-cache when acm policy ships it as a Policy.`,
 		Example: "  acm new ledger\n  acm new session-cache --dir bundles",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -68,7 +70,7 @@ func runNew(out io.Writer, name, parent string) error {
 		return fmt.Errorf("the name %q: want lower-case letters, digits and single hyphens, beginning with a letter, such as %q", name, suggestName(name))
 	}
 	if strings.HasSuffix(name, "-test") || strings.HasSuffix(name, "_test") {
-		return fmt.Errorf("the name %q: a name that ends in test is that of another bundle's tests; take one such as %q", name, name+"-app")
+		return fmt.Errorf("the name %q: names that end in test are reserved for the tests of bundles; use a name such as %q", name, name+"-app")
 	}
 	dir := filepath.Join(parent, name)
 	if err := os.MkdirAll(parent, 0o755); err != nil {

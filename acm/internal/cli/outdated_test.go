@@ -23,7 +23,7 @@ func TestATestThatPassedInAReleaseIsOnlyAWarning(t *testing.T) {
 	}
 	out := requireOutput(t, 0, "a default has changed, so correct this test", "check", policy("deny"))
 	require.Contains(t, out, "test_a_single_pod_is_held")
-	requireOutput(t, 1, "a running ACM takes the rules, with a warning", "test", policy("deny"))
+	requireOutput(t, 1, "a running ACM loads the rules, with a warning", "test", policy("deny"))
 	requireOutput(t, 1, "REFUSED", "check", policy("defer")) // no release has said that
 }
 

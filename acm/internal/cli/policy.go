@@ -54,8 +54,8 @@ For a folder that acm export wrote, print the Policy that it came from, with the
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&meta.Name, "name", "", "name of the Policy; empty: that of the bundle")
-	f.StringVarP(&meta.Namespace, "namespace", "n", "", "its namespace; empty: kubectl's")
+	f.StringVar(&meta.Name, "name", "", "name of the Policy; empty: the bundle's name")
+	f.StringVarP(&meta.Namespace, "namespace", "n", "", "namespace of the Policy; empty: none, so kubectl chooses")
 	f.StringVar(&into, "into", "", "file with a Policy whose other fields are kept")
 	f.BoolVar(&withoutTests, "without-tests", false, "leave the tests out of the object, so that it is smaller and loads sooner")
 	return cmd
@@ -107,7 +107,7 @@ func printPolicy(ctx context.Context, out, warnings io.Writer, dir string, p *v1
 	printCheckFailures(warnings, loaded)
 	p.Name = cmp.Or(p.Name, strings.ReplaceAll(loaded.Bundle.Manifest.Policy, "_", "-"))
 	if len(validation.IsDNS1035Label(p.Name)) > 0 {
-		return fmt.Errorf("%q is no name of a Policy; give --name at most 63 lower-case letters, digits and '-', a letter first", p.Name)
+		return fmt.Errorf("%q is not a valid name for a Policy; give --name at most 63 lower-case letters, digits and '-', a letter first", p.Name)
 	}
 	p.Spec.Extends = ""
 	p.Status = v1alpha1.PolicyStatus{}

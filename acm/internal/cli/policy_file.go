@@ -103,7 +103,7 @@ func simplifyDecodeError(err error) error {
 	}
 	text := strings.TrimPrefix(err.Error(), "error unmarshaling JSON: while decoding JSON: json: ")
 	if strings.HasPrefix(text, "unknown field ") {
-		text += "; docs/reference/crds.md lists those of a Policy"
+		text += "; docs/reference/crds.md lists the fields of a Policy"
 	}
 	return errors.New(text)
 }
@@ -195,7 +195,7 @@ func extendedBundle(policyDir, name string) (*bundle.Content, error) {
 	}
 	content, err := bundle.Shipped(builtin.Files(), name)
 	if err != nil || strings.Contains(name, "-") {
-		return nil, fmt.Errorf("spec.extends: no shipped bundle is called %q; names are such as etcd and redis_cluster. Put the folder of another beside the file", name)
+		return nil, fmt.Errorf("spec.extends: no shipped bundle is called %q; names are such as etcd and redis_cluster. For any other bundle, put its folder beside the file", name)
 	}
 	return content, nil
 }

@@ -39,7 +39,7 @@ func TestPolicyFile(t *testing.T) {
 	})
 	t.Run("mistakes", func(t *testing.T) {
 		for spec, want := range map[string]string{
-			"extend: etcd": `unknown field "extend"`, "extends: nothing": "no shipped bundle", "bundle: {oci: a/b:1}": "its files are elsewhere",
+			"extend: etcd": `unknown field "extend"`, "extends: nothing": "no shipped bundle", "bundle: {oci: a/b:1}": "does not contain the bundle's files",
 			"extends: default\n  tests: test_x if input.x": "spec.tests:1: ",
 			"extends: default\n  mode: observe":            "want Enforce or Observe",
 			"extends: default\n  rego: 'deny contains {\"code\": \"a.b\", \"msg\": \"x\"} if input.operation.leaves'": `spec.rego:1: this reason has no key "message"`,

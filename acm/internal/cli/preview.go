@@ -27,17 +27,17 @@ func previewCommand() *cobra.Command {
 	var o previewOptions
 	cmd := &cobra.Command{
 		Use:   "preview --address HOST:PORT --namespace NAMESPACE --application NAME --type TYPE (--pod POD | --node NODE | --zone ZONE)",
-		Short: "Ask a running ACM what it would say now, without reserving anything",
-		Long: `Ask a running ACM what it would say now about a step that nobody has asked for: of single pods, or of all on a node or
-in a zone. They are answered in the order in which a real request would be, each as if those approved before it were
-under way. Nothing is reserved and no pod is touched.
+		Short: "Show what a running ACM would decide now, without changing anything",
+		Long: `Show what a running ACM would decide now about a step that nobody has requested: for single pods, or for all pods on a node or
+in a zone. The pods are evaluated in the order of a real request, each as if those approved before it were in flight.
+Nothing is reserved, and no pod is changed.
 
-Any replica may be asked: it forwards the preview to the replica that looks into the application.
-An ACM that has only begun to look at the application answers facts.missing for some seconds.
-Another --policy than the operator's starts no collector: it is answered from the pods and the collectors that run.
+You may call any replica. It forwards the preview to the replica that evaluates the application.
+An ACM that has just started to collect the application's facts answers facts.missing for some seconds.
+A --policy other than the operator's starts no collector. It is evaluated with the pods and the collectors that already run.
 
-An ACM with TLS wants a client certificate. Name its files by flags, or set ASSENT_TLS to a folder with the three files of
-the Secret assent-ask.`,
+An ACM with TLS requires a client certificate. Give its files with the --tls flags, or set ASSENT_TLS to a folder with the three
+files of the Secret assent-ask.`,
 		Example: "  kubectl -n assent-system port-forward deploy/assent-acm 50051 &\n" +
 			"  acm preview --address localhost:50051 --namespace shop --application ledger --type deployment --pod ledger-1\n" +
 			"  acm preview --address localhost:50051 --namespace shop --application ledger --type disruption --node worker-7",
@@ -48,11 +48,11 @@ the Secret assent-ask.`,
 	}
 	o.addFlags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.policy, "policy", "", "bundle to ask, for example ledger (default: the one that the operator last named)")
+	f.StringVar(&o.policy, "policy", "", "bundle to evaluate, for example ledger (default: the one that the operator last named)")
 	f.StringVar(&o.kind, "type", "", "type of the operation, for example disruption: "+strings.Join(knownTypes(), ", "))
-	f.StringSliceVar(&o.pods, "pod", nil, "pods that it is about, for example ledger-0,ledger-1")
-	f.StringVar(&o.node, "node", "", "node whose pods it is about, for example worker-7")
-	f.StringVar(&o.zone, "zone", "", "zone whose pods it is about, for example eu-central-1a")
+	f.StringSliceVar(&o.pods, "pod", nil, "pods to preview, for example ledger-0,ledger-1")
+	f.StringVar(&o.node, "node", "", "preview the pods on this node, for example worker-7")
+	f.StringVar(&o.zone, "zone", "", "preview the pods in this zone, for example eu-central-1a")
 	f.StringVarP(&o.output, "output", "o", "table", "table or json (decision-log records), for example -o json")
 	requireFlags(cmd, "namespace", "application", "type")
 	cmd.MarkFlagsOneRequired("pod", "node", "zone")
@@ -88,7 +88,7 @@ func runPreview(ctx context.Context, out io.Writer, o previewOptions) error {
 		return err
 	}
 	if unknown := o.podsWithoutDecision(response); len(unknown) > 0 {
-		return fmt.Errorf("the ACM knows no pod %s of %s/%s, and says nothing of it; check --pod", strings.Join(unknown, ", "), o.namespace, o.application)
+		return fmt.Errorf("the ACM knows no pod %s of %s/%s, so there is no decision for it; check --pod", strings.Join(unknown, ", "), o.namespace, o.application)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func TestPreviewPrintsWhatARunningACMWouldSay(t *testing.T) {
 		want string
 	}{
 		"no such pod":  {[]string{"--type", "deployment", "--pod", "app-7"}, "acm: the ACM knows no such pod of default/app; check --namespace"},
-		"one unknown":  {[]string{"--type", "deployment", "--pod", "app-0,app-7"}, "acm: the ACM knows no pod app-7 of default/app, and says nothing of it; check --pod"},
+		"one unknown":  {[]string{"--type", "deployment", "--pod", "app-0,app-7"}, "acm: the ACM knows no pod app-7 of default/app, so there is no decision for it; check --pod"},
 		"the other":    {[]string{"--type", "deployment", "--pod", "app-7,app-0"}, "approve  app-0"},
 		"no such type": {[]string{"--type", "deploy", "--pod", "app-0"}, `acm: --type is "deploy", want one of: deployment, disruption, scale-in`},
 		"no pods":      {[]string{"--type", "deployment"}, "at least one of the flags in the group [pod node zone] is required"},
@@ -129,7 +129,7 @@ func TestPreviewShowsItsCertificateAndKnowsTheACMByItsName(t *testing.T) {
 	require.Contains(t, out, "localhost", "as behind a port-forward, its certificate has another name")
 	code, out = acm("preview", "--address", "localhost:"+port, "--namespace", "default", "--application", "app", "--type", "deployment", "--pod", "app-0")
 	require.Equal(t, 1, code)
-	require.Contains(t, out, "it seems to want TLS: --tls-cert")
+	require.Contains(t, out, "the ACM seems to require TLS: add --tls-cert")
 	code, out = preview("--tls-cert", "/nowhere")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "reading certificate /nowhere")

@@ -23,7 +23,7 @@ func hasOtherContract(r *decisionlog.Record) bool {
 
 // otherContractError returns the error for a record that was written under another contract.
 func otherContractError(contract string) error {
-	return fmt.Errorf("recorded under policy contract %q, and this acm knows %q; use one that knows it", contract, policies.ContractVersion)
+	return fmt.Errorf("recorded under policy contract %q, and this acm knows %q; use a version of acm that supports that contract", contract, policies.ContractVersion)
 }
 
 // checkComplete returns an explain.NotKnown if the recorded input lacks a required field. The field would read as false or 0, which
@@ -51,7 +51,7 @@ func checkSameManifest(p *engine.Policy, r *decisionlog.Record) error {
 		if onlyKubernetes && len(m.Groups) == 0 {
 			return nil
 		}
-		return explain.NotKnown("the record is of an ACM that did not write what the bundle's manifest had collected")
+		return explain.NotKnown("the record does not list the collectors and groups that were in force; an older ACM wrote it")
 	}
 	recorded := contract.Manifest{Collectors: map[string]contract.CollectorSpec{}, Groups: collected.Groups}
 	for _, name := range collected.Collectors {

@@ -30,18 +30,18 @@ func replayCommand() *cobra.Command {
 	var o replayOptions
 	cmd := &cobra.Command{
 		Use:   "replay --bundle DIR LOG...",
-		Short: "Ask another revision of a bundle what it would have decided",
-		Long: `Evaluate the inputs of a decision log with another bundle, and print where its verdict, the codes of its reasons or the
-parameters of an approval differ from what was decided. LOG is what acm serve --decision-log writes, plain or
-compressed with gzip; - is standard input.
+		Short: "Evaluate a decision log with another revision of a bundle, and show the differences",
+		Long: `Evaluate the inputs of a decision log with another bundle. Print each decision whose verdict, reason codes or approval parameters
+differ. LOG is a file that acm serve --decision-log wrote, plain or compressed with gzip; - is standard input.
 
-Only the policy is asked again. What the ACM decided without it (age of facts, caps) stays as it was, and each
-record stands for itself: a step approved now is not in flight in the next one. The result is not known where rules
-read facts that a record does not hold, where the bundle wants other collectors or groups than were in force, and where
-another version of the ACM left out a part of the input.
+Only the policy is evaluated again. What the ACM decided without the policy, such as by caps or the age of facts, stays as it was.
+Each record is evaluated alone: a step that is approved now is not in flight in the next record.
 
-Lines that are no decisions are passed over. The exit code is 1 when a decision could not be read, for one because its line
-was cut, and when one was recorded under another policy contract; all others are replayed first.`,
+A result is "not known" if the rules read facts that the record lacks, if the bundle has other collectors or groups than were in
+force, or if another version of the ACM left out a part of the input.
+
+Lines that are not decisions are skipped. The exit code is 1 if a decision cannot be read, for example because its line is truncated,
+or if it was recorded under another policy contract. All other decisions are replayed first.`,
 		Example: "  acm replay --bundle ledger decisions.jsonl\n  kubectl logs deploy/assent-acm | acm replay --bundle ledger --fail-on-difference -",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, logs []string) error {
@@ -49,7 +49,7 @@ was cut, and when one was recorded under another policy contract; all others are
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle that is asked, for example bundles/etcd")
+	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle to evaluate, for example bundles/etcd")
 	f.BoolVar(&o.failOnDifference, "fail-on-difference", false, "exit with code 1 when a decision differs, for example in CI")
 	f.DurationVar(&o.evaluationTimeout, "evaluation-budget", time.Second, "time that one evaluation may take, for example 100ms")
 	requireFlags(cmd, "bundle")
@@ -108,7 +108,7 @@ func readLog(in io.Reader, file string, each func(*decisionlog.Record) error) (b
 		return each(r)
 	})
 	if skipped.Broken > 0 {
-		broken = fmt.Errorf("%s:%d: this and %d other lines are not whole, so their decisions are not known: %w; copy the log again", file, skipped.First, skipped.Broken-1, skipped.Why)
+		broken = fmt.Errorf("%s:%d: this and %d other lines are incomplete, so their decisions are not known: %w; copy the log again", file, skipped.First, skipped.Broken-1, skipped.Why)
 	}
 	if err == nil && !found && broken == nil {
 		return nil, fmt.Errorf("%s: none of its %d lines is a decision; want what acm serve --decision-log writes", file, skipped.Others)
@@ -190,7 +190,7 @@ func (t *replayTally) evaluateAgain(ctx context.Context, p *engine.Policy, r *de
 		}
 	}
 	if sameRevision && hasCode(r.Decision.Reasons, decision.CodePolicyTimeout) {
-		return decisionlog.Decision{}, explain.NotKnown("the same revision ran out of time then")
+		return decisionlog.Decision{}, explain.NotKnown("the same revision timed out in the recorded decision")
 	}
 	replay, err := explain.Again(ctx, p, r)
 	if err != nil {
@@ -201,7 +201,7 @@ func (t *replayTally) evaluateAgain(ctx context.Context, p *engine.Policy, r *de
 		return d, err
 	}
 	if hasCode(d.Reasons, decision.CodePolicyTimeout) {
-		return d, explain.NotKnown("no answer in time; give more with --evaluation-budget")
+		return d, explain.NotKnown("the evaluation timed out; raise --evaluation-budget")
 	}
 	return d, nil
 }

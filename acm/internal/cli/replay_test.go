@@ -174,7 +174,7 @@ func TestReplayTellsWhatItCouldNotReadAndReplaysTheRest(t *testing.T) {
 	log := appLog(t, bundletest.Bundle("app"))
 	first, second, _ := strings.Cut(log, "\n")
 	for name, c := range map[string]struct{ log, want, why string }{
-		"a cut line":              {first[:len(first)/2] + "\n" + second, "1 decisions: 1 the same", "log:1: this and 0 other lines are not whole, so their decisions are not known: unexpected end of JSON input"},
+		"a cut line":              {first[:len(first)/2] + "\n" + second, "1 decisions: 1 the same", "log:1: this and 0 other lines are incomplete, so their decisions are not known: unexpected end of JSON input"},
 		"a cut end":               {"serving\n" + log + first[:40], "2 decisions: 2 the same", "log:4: this and 0 other lines"},
 		"only cut lines":          {first[:99] + "\n" + first[:100] + "\n", "0 decisions: 0 the same", "log:1: this and 1 other lines"},
 		"fields of another type":  {strings.Replace(log, `"epoch":0`, `"epoch":"0"`, 1), "1 decisions: 1 the same", "log:1: this and 0 other lines"},

@@ -118,14 +118,26 @@ func usageHint(cmd *cobra.Command) string {
 func rootCommand(env Env) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "acm",
-		Short:         "Decides whether a pod of a stateful application may be touched now",
+		Short:         "Evaluate policies that decide whether a pod of a stateful application may be stopped or changed now",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       buildinfo.Version(),
 	}
-	root.AddCommand(restrictToLinux(runtime.GOOS, serveCommand(env)), restrictToLinux(runtime.GOOS, agentCommand(env)))
-	root.AddCommand(newCommand(), checkCommand(), testCommand(), policyCommand(), exportCommand(), collectCommand(), evalCommand(), explainCommand(), replayCommand(), previewCommand(), inspectCommand(), bundleCommand(), versionCommand())
+	addGroup(root, "Write a policy:", newCommand(), checkCommand(), testCommand(), collectCommand(), evalCommand(), exportCommand())
+	addGroup(root, "Ship a policy:", policyCommand(), bundleCommand())
+	addGroup(root, "Understand decisions:", inspectCommand(), previewCommand(), explainCommand(), replayCommand())
+	addGroup(root, "Run in a cluster:", restrictToLinux(runtime.GOOS, serveCommand(env)), restrictToLinux(runtime.GOOS, agentCommand(env)))
+	root.AddCommand(versionCommand()) // cobra lists it with help and completion, under "Additional Commands"
 	return root
+}
+
+// addGroup adds commands that the help lists together under the title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
 }
 
 // requireFlags marks flags as required. It panics if one does not exist.

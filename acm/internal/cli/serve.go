@@ -60,9 +60,9 @@ func serveCommand(env Env) *cobra.Command {
 	var o serveOptions
 	cmd := &cobra.Command{
 		Use:   "serve --bundles DIR",
-		Short: "Answer operators over gRPC",
-		Long: `Answer operators over gRPC. With --tls-cert, --tls-key and --tls-ca, a client without a certificate is refused.
-Without them nothing is encrypted, which suits only a single machine.`,
+		Short: "Run the policy server that the operator calls over gRPC",
+		Long: `Run the policy server that the operator calls over gRPC. With --tls-cert, --tls-key and --tls-ca, a client without a certificate
+is refused. Without them nothing is encrypted, which is safe only on a single machine.`,
 		Args: cobra.NoArgs,
 		RunE: untilSignal(func(ctx context.Context) error {
 			if err := o.validate(); err != nil {
@@ -76,18 +76,18 @@ Without them nothing is encrypted, which suits only a single machine.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.bundles, "bundles", "", "directory with a folder or .tar.gz for each bundle; changes are live")
+	f.StringVar(&o.bundles, "bundles", "", "directory with a folder or .tar.gz for each bundle; changes are loaded without a restart")
 	f.StringVar(&o.floor, "floor", "", "name of a bundle whose denials and deferrals apply to every application; empty: none")
 	f.StringSliceVar(&o.reach, "reach", nil, "HOST:PORT or *.DOMAIN:PORT that the Policies of all teams may reach beyond their namespaces, such as Prometheus or a registry")
-	f.StringVar(&o.shadow, "shadow", "", "directory with candidate bundles: they are asked what was decided, and their differences are counted and logged; empty: none")
+	f.StringVar(&o.shadow, "shadow", "", "directory with candidate bundles: they evaluate the same inputs but decide nothing, and their differences are counted and logged; empty: none")
 	f.DurationVar(&o.bundleMaxAge, "bundle-max-age", 0, "how long the last good bundle may decide while a newer one is refused or cannot be read. Then steps wait with bundle.invalid; 0: no limit")
 	addKeyFlags(f, &o.key)
 	f.StringVar(&o.listen, "listen", ":50051", "address of the gRPC services acm.v1.ClusterManagerService, acm.v1.InspectService and grpc.health.v1.Health")
 	f.StringSliceVar(&o.peers, "peers", nil, "HOST:PORT of all replicas, for example the headless Service assent-acm.assent-system.svc:50051; previews, lists and streams then cover every replica")
 	addTLSFlags(cmd, &o.tls)
-	f.StringVar(&o.clients, "clients", "", "file that says which client certificate may ask about which clusters and namespaces; empty: every client may ask about all")
+	f.StringVar(&o.clients, "clients", "", "file that lists the clusters and namespaces that each client certificate may access; empty: every client may access all")
 	f.StringVar(&o.metrics, "metrics", ":8080", "address of /metrics; empty: none")
-	f.StringVar(&o.health, "health", ":8081", "address of /healthz and /readyz, which also say what is wrong with bundles and caches; empty: none")
+	f.StringVar(&o.health, "health", ":8081", "address of /healthz and /readyz, which also list problems with bundles and caches; empty: none")
 	f.StringVar(&o.pprof, "pprof", "", "address of /debug/pprof/. Profiles show what is in memory, so keep it private; empty: none")
 	f.StringVar(&o.console, "console", "", "loopback address of the console, a page that shows what waits and why, for example 127.0.0.1:8082; empty: none")
 	f.StringVar(&o.webhook, "webhook", "", "address of the admission webhook that makes drains wait while no operator answers, such as :9444. It needs --tls-cert; empty: none")
@@ -98,9 +98,9 @@ Without them nothing is encrypted, which suits only a single machine.`,
 	f.IntVar(&o.logKeep, "decision-log-keep", 5, "how many of the rotated files are kept")
 	f.StringSliceVar(&o.mask, "decision-log-mask", nil, "facts that the decision log, explanations and the console leave out, for example /raw/http or /raw/http/*/password. Decisions that read them cannot be replayed. Reasons and the policy's input are not masked")
 	f.StringVar(&o.secrets, "secrets", "", "directory with a folder <namespace>/<application>, such as a mounted Secret, with any of username, password, token, ca.crt, tls.crt and tls.key. The files are read for every connection")
-	f.BoolVar(&o.podSecrets, "pod-secrets", true, "log in with the password and the CA that a pod's own spec names, where no Policy and no folder of --secrets has any")
+	f.BoolVar(&o.podSecrets, "pod-secrets", true, "log in with the password and the CA that a pod's own spec names, if neither a Policy nor --secrets has credentials")
 	f.DurationVar(&o.expiresAfter, "expires-after", evaluator.DefaultExpiresAfter, "how long an approval may be acted on; give all replicas the same value")
-	f.DurationVar(&o.drainUnseenAfter, "drain-unseen-after", 0, "once no member of an application has been seen for this long, missing facts about its members no longer hold its drains. Known objections still do; 0: never")
+	f.DurationVar(&o.drainUnseenAfter, "drain-unseen-after", 0, "once no member of an application has been seen for this long, missing facts about its members no longer block its drains. Known objections still block them; 0: never")
 	f.DurationVar(&o.evaluationCPULimit, "evaluation-budget", engine.DefaultBudget, "CPU time that one evaluation may use. On a busy machine it may take twenty times as long by the clock")
 	requireFlags(cmd, "bundles")
 	return cmd
@@ -123,7 +123,7 @@ func (o *serveOptions) validate() error {
 		}
 	}
 	if o.expiresAfter > maxExpiresAfter {
-		return fmt.Errorf("--expires-after is %s, want at most %s: for so long nothing may be approved after a restart", o.expiresAfter, maxExpiresAfter)
+		return fmt.Errorf("--expires-after is %s, want at most %s: after a restart, nothing may be approved for that long", o.expiresAfter, maxExpiresAfter)
 	}
 	if o.console != "" {
 		if err := console.CheckAddress(o.console); err != nil {
@@ -134,7 +134,7 @@ func (o *serveOptions) validate() error {
 		return errors.New("--webhook: the API server calls webhooks only with TLS; add --tls-cert, --tls-key and --tls-ca")
 	}
 	if len(o.mask) > 0 && o.decisionLog == "" && o.console == "" {
-		return errors.New("--decision-log-mask hides facts from a log that is not written; add --decision-log FILE")
+		return errors.New("--decision-log-mask has no effect without a decision log; add --decision-log FILE")
 	}
 	if err := teampolicy.Reach(o.reach).Check(); err != nil {
 		return fmt.Errorf("--reach: %w", err)
@@ -201,7 +201,7 @@ func loadKubeconfig(kubeconfig string) (*rest.Config, error) {
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, nil).ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
 		// client-go's message names a variable that does not help.
-		return nil, errors.New("finding the Kubernetes API: no kubeconfig with a current context is found, and this is no pod of a cluster; name one with --kubeconfig FILE or $KUBECONFIG")
+		return nil, errors.New("finding the Kubernetes API: no kubeconfig with a current context is found, and this process does not run in a pod; name one with --kubeconfig FILE or $KUBECONFIG")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("finding the Kubernetes API: %w", err)

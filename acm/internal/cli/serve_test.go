@@ -83,8 +83,8 @@ func TestServeRefusesValuesWithWhichItCouldNotWork(t *testing.T) {
 	for args, want := range map[string]string{
 		"--expires-after -5s":            "--expires-after is -5s, want at least 1s",
 		"--expires-after 0s":             "--expires-after is 0s, want at least 1s",
-		"--expires-after 24h":            "--expires-after is 24h0m0s, want at most 10m0s: for so long nothing may be approved after a restart",
-		"--decision-log-mask /raw/http":  "a log that is not written; add --decision-log FILE",
+		"--expires-after 24h":            "--expires-after is 24h0m0s, want at most 10m0s: after a restart, nothing may be approved for that long",
+		"--decision-log-mask /raw/http":  "has no effect without a decision log; add --decision-log FILE",
 		"--console :8082":                `--console: ":8082" is no loopback address`,
 		"--evaluation-budget -1s":        "--evaluation-budget is -1s, want at least 1ms",
 		"--bundle-max-age -1h":           "--bundle-max-age is -1h0m0s, want at least 0s: 0 is for ever",
@@ -186,7 +186,7 @@ func TestServeSaysHowOpenItIs(t *testing.T) {
 	}{
 		"plain":          {want: "gRPC is not encrypted and whoever reaches it may ask"},
 		"every client":   {files: ours, want: "every client with a certificate of the CA may ask about everything"},
-		"whom to know":   {clients: "clients.yaml", want: "--clients tells clients apart by their certificates: add --tls-cert"},
+		"whom to know":   {clients: "clients.yaml", want: "--clients identifies clients by their certificates: add --tls-cert"},
 		"no such client": {files: ours, clients: "/nowhere", want: "reading the clients: stat /nowhere"},
 		"no certificate": {files: transport.Files{Certificate: "/nowhere", Key: ours.Key, CA: ours.CA}, want: "reading certificate /nowhere"},
 	} {

@@ -17,16 +17,18 @@ func testCommand() *cobra.Command {
 	var key bundle.KeyFile
 	cmd := &cobra.Command{
 		Use:   "test DIR...",
-		Short: "Take bundles through the gate that a running ACM loads them through",
-		Long: `Take each bundle through the whole load gate: manifest, roots, strict compilation with restricted
-capabilities and schemas, declared outputs, thresholds, one probe decision, and its own tests with failing
-built-ins raised. DIR is a bundle, a tarball, or a folder of both. The exit code is 1 when a bundle is refused, when it
-has no tests, when its tests reach none of its rules, and when it reads facts or groups that never exist.
-A tarball may have none: they are not built.
-DIR may also be a YAML file with Policies, which need no tests.
+		Short: "Validate bundles and run their tests",
+		Long: `Validate each bundle as a running ACM does when it loads one, and run its tests. DIR is a bundle's folder, a tarball, a folder of
+either, or a YAML file with Policies.
 
-Then each is asked about all states of up to three members, and a sample of five. An approval that may lose data or the majority
-is a warning, with the smallest such state as a test to paste.`,
+The validation covers the manifest, the roots, strict compilation with restricted capabilities and schemas, the declared outputs,
+the thresholds, and one probe decision. In the tests, a built-in function that fails raises an error.
+
+The exit code is 1 if a bundle is refused, has no tests, has tests that reach none of its rules, or reads facts or groups that
+never exist. A Policy needs no tests. Neither does a tarball, because acm bundle build leaves them out.
+
+Each policy is then evaluated for all states of up to three members, and for a sample of the states of five. An approval that may
+lose data or the majority is a warning, which includes the smallest such state as a test to paste.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			ctx := cmd.Context()
@@ -37,7 +39,7 @@ is a warning, with the smallest such state as a test to paste.`,
 	}
 	addKeyFlags(cmd.Flags(), &key)
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print failing tests only")
-	cmd.Flags().BoolVar(&update, "update", false, "write the facts that a folder's recordings give, for opa test")
+	cmd.Flags().BoolVar(&update, "update", false, "write the facts that the collectors derive from a folder's recordings, for opa test")
 	return cmd
 }
 
@@ -79,7 +81,7 @@ func eachBundle(ctx context.Context, out io.Writer, dirs []string, key bundle.Ke
 			}
 		}
 		for _, p := range bundle.Duplicates(folders) {
-			fmt.Fprintf(out, "%s: FAILED, a running ACM takes none of them\n", p)
+			fmt.Fprintf(out, "%s: FAILED, a running ACM loads none of them\n", p)
 			failed = true
 		}
 	}
@@ -169,7 +171,7 @@ func checkCollectedFacts(ctx context.Context, out io.Writer, f bundle.Folder, c 
 	case err != nil || rel == "" || f.Tarball: // the load gate reports the error
 		return true
 	case !update:
-		fmt.Fprintf(out, "%s: FAILED, %s is not what the collectors make of the recordings, so opa test would mislead; run acm test --update\n", f.Name, rel)
+		fmt.Fprintf(out, "%s: FAILED, %s does not match the facts that the collectors derive from the recordings, so opa test would use wrong facts; run acm test --update\n", f.Name, rel)
 		return false
 	}
 	if err := writeFile(f.Path, rel, text); err != nil {

@@ -19,7 +19,7 @@ const statesTimeout = 2 * time.Minute
 // test has failed.
 func testLoaded(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) bool {
 	if slices.ContainsFunc(loaded.Bundle.Warnings, func(w bundle.Problem) bool { return w.OutdatedTest }) {
-		fmt.Fprintf(out, "%s: FAILED, a test expects what an earlier release did; a running ACM takes the rules, with a warning\n", name)
+		fmt.Fprintf(out, "%s: FAILED, a test expects what an earlier release did; a running ACM loads the rules, with a warning\n", name)
 		return false
 	}
 	if policy, isRego := loaded.Policy.(*engine.Policy); isRego {

@@ -36,7 +36,7 @@ func clientCredentials(files transport.Files) (credentials.TransportCredentials,
 func serverSecurity(files transport.Files, clients string, log logr.Logger) ([]grpc.ServerOption, *access.File, error) {
 	if files == (transport.Files{}) {
 		if clients != "" {
-			return nil, nil, errors.New("--clients tells clients apart by their certificates: add --tls-cert, --tls-key and --tls-ca")
+			return nil, nil, errors.New("--clients identifies clients by their certificates: add --tls-cert, --tls-key and --tls-ca")
 		}
 		log.Info("gRPC is not encrypted and whoever reaches it may ask; on more than one machine use --tls-cert, --tls-key and --tls-ca")
 		return nil, nil, nil
