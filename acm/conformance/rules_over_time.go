@@ -131,7 +131,7 @@ func checkRestart(ctx context.Context, old *operator) error {
 	if err != nil {
 		return err
 	}
-	return o.expectNoApproval(ctx, "the ACM has forgotten what it approved before, and the operator is too young to know", o.updateStep(2))
+	return o.expectNoApproval(ctx, "the ACM has forgotten what it approved before, and the new operator does not know of that approval", o.updateStep(2))
 }
 
 // sleepOrCancel waits for the duration. It returns ctx's error if ctx ends.

@@ -69,7 +69,7 @@ func (c *Console) summaryOf(seen server.Seen, steps []step) summary {
 	if len(steps) > 0 {
 		s.First = &steps[0]
 		if c.o.Clock.Since(seen.LastRequest) > silentAfter {
-			s.Problems = append(s.Problems, "The operator has stopped asking, so these steps may be out of date.")
+			s.Problems = append(s.Problems, "The operator has stopped sending requests, so these steps may be out of date.")
 		}
 	}
 	if _, problem := c.o.Bundles.StatusOf(c.o.Server.Resolve(a.Namespace, a.Policy)); problem != "" {

@@ -34,7 +34,7 @@ func TestNodesPage(t *testing.T) {
 	s.underWay("cart")
 	p := s.browse()
 	p.open("")
-	for _, text := range []string{"shop/<img src=x> holds it", "goes anyway in", "It waits until node n1 is open again."} {
+	for _, text := range []string{"shop/<img src=x> blocks the drain", "its drainer proceeds anyway in", "It waits until node n1 is open again."} {
 		p.sees(".nodes .row", text)
 	}
 	p.sees("[role=status]", "1 of 1 application waits.")

@@ -68,7 +68,7 @@ func TestOnCallGoesByKeyboardFromTheListToTheFactAndSeesTheWaitEnd(t *testing.T)
 
 	s.web.CloseClientConnections()
 	s.Update("ledger", 3)
-	p.sees(".title", "At rest")
+	p.sees(".title", "Idle")
 }
 
 func TestThePolicyShowsItsTestsItsProblemAndWhatACandidateWouldDo(t *testing.T) {

@@ -113,9 +113,9 @@ func (c *Console) viewFromAllReplicas(ctx context.Context, q query) (json.RawMes
 	case best.Body != nil:
 		return best.Body, nil
 	case len(warnings) > 0:
-		return nil, newHTTPError(http.StatusNotFound, "This replica does not have it, and %s", warnings[0])
+		return nil, newHTTPError(http.StatusNotFound, "This replica has no data for this view, and %s", warnings[0])
 	case q.View == "question":
-		return nil, newHTTPError(http.StatusNotFound, "No such input is kept. Inputs come when a step waits for the policy.")
+		return nil, newHTTPError(http.StatusNotFound, "No such input is kept. An input is kept when the policy evaluates a step.")
 	case q.View == "decision":
 		return nil, newHTTPError(http.StatusNotFound, "This decision is no longer kept. The decision log has it.")
 	}

@@ -75,5 +75,5 @@ func (s *Server) recoverStream(srv any, stream grpc.ServerStream, info *grpc.Str
 // panicError logs the panic with its stack, and returns the error for the caller.
 func (s *Server) panicError(p *recovery.Panic, method string) error {
 	s.o.Log.Error(p, "request failed", "method", method, "stack", p.Stack)
-	return status.Error(codes.Internal, "the ACM failed on this request; its log says where")
+	return status.Error(codes.Internal, "the ACM failed on this request; see the ACM's log for the stack trace")
 }

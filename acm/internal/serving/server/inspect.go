@@ -65,7 +65,7 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 		a = s.startWatchedApplication(ctx, applicationOf(at.status.GetApplication()))
 	}
 	if a == nil {
-		return nil, status.Error(codes.NotFound, "nobody has asked this ACM about the application")
+		return nil, status.Error(codes.NotFound, "no operator has asked this ACM about the application; check its cluster, namespace and name")
 	}
 	seen, err := a.evaluator.Inspect(ctx)
 	if err != nil {

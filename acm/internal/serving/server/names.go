@@ -23,15 +23,15 @@ func checkNames(a *acmv1.Application) error {
 	}
 	for _, f := range [...]struct{ field, name string }{{"namespace", a.GetNamespace()}, {"name", a.GetName()}} {
 		if len(content.IsDNS1123Label(f.name)) > 0 {
-			return status.Errorf(codes.InvalidArgument, "application.%s: %.80q is no name of Kubernetes; write at most 63 lower-case letters, digits and '-'", f.field, f.name)
+			return status.Errorf(codes.InvalidArgument, "application.%s: %.80q is not a valid Kubernetes name; write at most 63 lower-case letters, digits and '-'", f.field, f.name)
 		}
 	}
 	// A workload's label may name the policy. A value that no bundle can have is bundle.missing, like any misspelling.
 	if len(content.IsLabelValue(a.GetPolicy())) > 0 {
-		return status.Errorf(codes.InvalidArgument, "application.policy: %.80q is no name of a policy; write at most 63 lower-case letters, digits and '_'", a.GetPolicy())
+		return status.Errorf(codes.InvalidArgument, "application.policy: %.80q is not a valid policy name; write at most 63 lower-case letters, digits and '_'", a.GetPolicy())
 	}
 	if len(a.GetCluster()) > maxCluster || strings.ContainsFunc(a.GetCluster(), unicode.IsControl) {
-		return status.Errorf(codes.InvalidArgument, "application.cluster: %.80q is no name of a cluster; write at most %d bytes, without control characters", a.GetCluster(), maxCluster)
+		return status.Errorf(codes.InvalidArgument, "application.cluster: %.80q is not a valid cluster name; write at most %d bytes, without control characters", a.GetCluster(), maxCluster)
 	}
 	return nil
 }

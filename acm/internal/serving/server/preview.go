@@ -58,11 +58,11 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 	// A forwarded call has the peer's rights, so its answer must not name another cluster.
 	cluster, inOtherCluster := findInOtherCluster(all, keyOf(ref))
 	if inOtherCluster && !peers.Forwarded(ctx) {
-		return nil, status.Errorf(codes.NotFound, "%s/%s is in cluster %q, says its operator, and not in %q", ref.Namespace, ref.Name, cluster, ref.Cluster)
+		return nil, status.Errorf(codes.NotFound, "the operator of %s/%s reports it in cluster %q, and not in %q", ref.Namespace, ref.Name, cluster, ref.Cluster)
 	}
 	ref.Policy = cmp.Or(ref.Policy, at.status.GetApplication().GetPolicy())
 	if ref.Policy == "" {
-		return nil, status.Errorf(codes.FailedPrecondition, "no operator has asked about %s/%s yet, so nobody knows its policy; name one in application.policy (acm preview --policy)", ref.Namespace, ref.Name)
+		return nil, status.Errorf(codes.FailedPrecondition, "no operator has asked about %s/%s yet, so its policy is unknown; name one in application.policy (acm preview --policy)", ref.Namespace, ref.Name)
 	}
 	answer, fault := s.evaluatePreview(ctx, evaluator.Query{
 		Application: ref, Type: decision.Type(r.GetType().Code()), Pods: r.GetPods(), Node: r.GetNode(), Zone: r.GetZone(),

@@ -65,7 +65,7 @@ func TestPreviewOfAnotherClusterNamesTheOneThatIsKnown(t *testing.T) {
 		Application: &acmv1.Application{Cluster: "prod", Namespace: "default", Name: "etcd"}, Type: acmv1.OperationType_OPERATION_TYPE_DISRUPTION, Pods: []string{"etcd-1"},
 	})
 	require.Equal(t, codes.NotFound, status.Code(err))
-	require.Contains(t, err.Error(), `default/etcd is in cluster "", says its operator, and not in "prod"`)
+	require.Contains(t, err.Error(), `the operator of default/etcd reports it in cluster "", and not in "prod"`)
 }
 
 // Clusters may call their applications alike.
@@ -116,7 +116,7 @@ func TestANameThatCouldLeaveItsPathOrQueryIsRefused(t *testing.T) {
 			_, evaluated := w.acm.Evaluate(t.Context(), &acmv1.EvaluateRequest{Application: a})
 			for _, err := range []error{previewed, evaluated} {
 				require.Equal(t, codes.InvalidArgument, status.Code(err), name)
-				require.ErrorContains(t, err, "is no name of Kubernetes")
+				require.ErrorContains(t, err, "is not a valid Kubernetes name")
 			}
 		}
 	}

@@ -176,7 +176,7 @@ func TestPreviewAndInspectReachTheReplicaThatTheOperatorAskedLast(t *testing.T) 
 	mistaken := previewOf("etcd-2")
 	mistaken.Application.Cluster = "prod"
 	_, err = f.c.acm.Preview(t.Context(), mistaken)
-	require.ErrorContains(t, err, `default/etcd is in cluster ""`)
+	require.ErrorContains(t, err, `default/etcd reports it in cluster ""`)
 }
 
 func TestAListCoversAllReplicasAndNamesOneThatIsAway(t *testing.T) {

@@ -35,7 +35,7 @@ function Rule({ r, color, kind, open }) {
 }
 
 export function Explanation({ of, verdict }) {
-  const [color, kind] = verdict === "deny" ? ["bad", "Not in this form"] : ["wait", "Not now"];
+  const [color, kind] = verdict === "deny" ? ["bad", "Denied"] : ["wait", "Deferred"];
   return html`${of.reasons?.map((r, i) => html`<${Rule} r=${r} color=${color} kind=${kind} open=${i === 0} />`)}
   ${of.approving?.map((r) => html`<${Rule} r=${r} color="good" kind="Approved" />`)}
   ${of.warnings?.map((r) => html`<${Rule} r=${{ ...r, title: r.title && `Note: ${r.title}` }} color="plain" kind="Note" />`)}`;

@@ -11,16 +11,16 @@ function stateOf(n) {
 function words(n) {
   if (n.clear) return "Its pods have left. Other nodes may wait until it is open again.";
   if (n.behind) return `It waits until node ${n.behind} is open again.`;
-  return { Waiting: "It waits for its turn.", Asking: "Its applications are asked.", Leaving: "Its pods leave." }[n.state];
+  return { Waiting: "It waits for its turn.", Asking: "The policies of its pods are being evaluated.", Leaving: "Its pods are leaving." }[n.state];
 }
 
 function Row({ n }) {
   const left = Date.parse(n.deadline) - useContext(Now);
   return html`<li>
     <div class="row">
-      <span class="who"><strong>${n.name}</strong>${n.deadline && html`<small>${n.forces ? "goes anyway" : "its drainer gives up"} in ${duration(left)}</small>`}</span>
+      <span class="who"><strong>${n.name}</strong>${n.deadline && html`<small>${n.forces ? "its drainer proceeds anyway" : "its drainer gives up"} in ${duration(left)}</small>`}</span>
       <span class="what">
-        ${n.holders ? html`<${Reasons} of=${n.holders.map((h) => ({ message: `${h.namespace}/${h.pod} holds it`, code: h.code }))} />` : words(n)}
+        ${n.holders ? html`<${Reasons} of=${n.holders.map((h) => ({ message: `${h.namespace}/${h.pod} blocks the drain`, code: h.code }))} />` : words(n)}
       </span>
       <span class="state"><${Badge} of=${stateOf(n)} /><small>for <${Age} of=${n.began} /></small></span>
     </div>

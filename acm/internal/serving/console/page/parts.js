@@ -40,8 +40,8 @@ export const looks = {
   waiting: ["wait", "Waiting"],
   up: ["good", "Up"],
   clear: ["good", "Clear"],
-  problem: ["other", "Needs a look"],
-  rest: ["plain", "At rest"],
+  problem: ["other", "Needs attention"],
+  rest: ["plain", "Idle"],
 };
 
 export function Badge({ of }) {

@@ -8,8 +8,8 @@ function Candidate({ c }) {
   return html`${c.problem && html`<${Notice}>The newest candidate is refused: ${c.problem}<//>`}
     <div class="card padded candidate">
       <p>
-        <code>${c.revision}</code> would have decided ${number(c.different)} of ${count(c.same + c.different, "question")} otherwise.
-        ${c.not_compared > 0 && ` It could not be asked ${number(c.not_compared)} more.`}
+        <code>${c.revision}</code> would have decided ${number(c.different)} of ${count(c.same + c.different, "input")} differently.
+        ${c.not_compared > 0 && ` ${number(c.not_compared)} more could not be compared.`}
       </p>
       ${c.disagreements && html`<div class="disagreements"><table>
         <thead><tr><th>Time</th><th>Pod</th><th>In force</th><th>Candidate</th></tr></thead>

@@ -8,7 +8,7 @@ import { useView } from "./server.js";
 function Detail({ route, d }) {
   const view = useView("decision", about(route, { pod: d.pod, decision: d.id }), d.count);
   const body = (v) => html`<${Explanation} of=${v.explanation} verdict=${d.verdict} />
-    ${v.needs?.map((need) => html`<p>Asks for <code>${need.action}</code> of ${need.subject}.</p>`)}
+    ${v.needs?.map((need) => html`<p>Requests <code>${need.action}</code> of ${need.subject}.</p>`)}
     <div class="bar">
       <small>${d.operation} · decision ${v.id} at <${Time} of=${v.time} />${v.revision && ` · bundle ${v.revision}`}</small>
       ${d.triable && html`<a class="button" href=${link(route, { tab: "try", decision: d.id })}>Try this input</a>`}

@@ -23,7 +23,7 @@ function Outcome({ o }) {
   if (o.problems) return o.problems.map((p) => html`<div class="rule bad"><p><strong>${p.file}${p.line > 0 && `:${p.line}`}</strong></p><p>${p.message}</p></div>`);
   return html`<${Explanation} of=${o.explanation} verdict=${o.verdict} />
     ${o.silent && html`<details>
-      <summary>On, and without an objection</summary>
+      <summary>Checks and rules that did not object</summary>
       <ul class="silent muted">${o.silent.map((name) => html`<li>${name}</li>`)}</ul>
     </details>`}
     <${TestToCopy} text=${o.test} />`;
@@ -99,7 +99,7 @@ export function Try({ route, view }) {
   return html`<section>
     <div class="bar">
       <h2>Try a real input</h2>
-      ${choices.length > 0 && html`<select aria-label="Question" value=${chosen?.id ?? route.decision}
+      ${choices.length > 0 && html`<select aria-label="Input" value=${chosen?.id ?? route.decision}
         onChange=${(e) => (location.hash = link(route, { tab: "try", decision: e.target.value }))}>
         ${choices.map((d) => html`<option key=${d.id} value=${d.id}>${words(d)}</option>`)}
       </select>`}
