@@ -26,7 +26,7 @@ spec:
   validations:
     - expression: "!variables.label.hasValue() || variables.unchanged || object.?data[?'by'] == optional.of(request.userInfo.username)"
       messageExpression: >-
-        'data.by: names who approves; write your own user name, "' + request.userInfo.username + '"'
+        'data.by: must name the user who approves; write your own user name, "' + request.userInfo.username + '"'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

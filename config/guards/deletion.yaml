@@ -28,7 +28,7 @@ spec:
         !has(request.options) || !(has(request.options.propagationPolicy) && request.options.propagationPolicy == 'Orphan' ||
         has(request.options.orphanDependents) && request.options.orphanDependents)
       reason: Forbidden
-      message: "propagationPolicy: Orphan would leave pods that nobody looks after; delete the set with its pods; its PVCs stay unless spec.retention.whenDeleted is Delete"
+      message: "propagationPolicy: Orphan would leave pods that no controller manages; delete the set without --cascade=orphan. Its PVCs stay unless spec.retention.whenDeleted is Delete"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -60,7 +60,7 @@ spec:
     - expression: "has(params.spec.guards) || !has(params.spec.deletionProtection) || !params.spec.deletionProtection"
       reason: Forbidden
       messageExpression: >-
-        'LiStatefulSet ' + params.metadata.name + ' in this namespace has spec.deletionProtection; set it to false first, or delete what else is in the namespace by itself'
+        'LiStatefulSet ' + params.metadata.name + ' in this namespace has spec.deletionProtection; set it to false first, or keep the namespace and delete its other objects one by one'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -66,7 +66,7 @@ spec:
         params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue(variables.unansweredDefault).trim() == 'PDB'
       reason: Forbidden
       messageExpression: >-
-        'the Assent operator did not answer, so nobody knows whether ' + request.name + ' can be spared. Try again, and see: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. To let the PodDisruptionBudget decide meanwhile: kubectl annotate statefulset ' + params.metadata.name + ' -n ' + request.namespace + ' assent.dev/eviction.unanswered=PDB'
+        'the Assent operator did not answer, so it is not known whether pod ' + request.name + ' is safe to evict. Try again, and check the operator: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. To let the PodDisruptionBudget decide meanwhile: kubectl annotate statefulset ' + params.metadata.name + ' -n ' + request.namespace + ' assent.dev/eviction.unanswered=PDB'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -156,7 +156,7 @@ spec:
         params.spec.?eviction.?unanswered.orValue(variables.unansweredDefault) == 'PDB'
       reason: Forbidden
       messageExpression: >-
-        'the Assent operator did not answer, so nobody knows whether ' + request.name + ' can be spared. Try again, and see: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. ' + (has(params.spec.guards) ? 'If you know that it can: kubectl delete pod ' + request.name + ' -n ' + request.namespace : 'To let the PodDisruptionBudget decide meanwhile: kubectl patch lss ' + params.metadata.name + ' -n ' + request.namespace + " --type=merge -p '{\"spec\":{\"eviction\":{\"unanswered\":\"PDB\"}}}'")
+        'the Assent operator did not answer, so it is not known whether pod ' + request.name + ' is safe to evict. Try again, and check the operator: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. ' + (has(params.spec.guards) ? 'If you know that it is safe: kubectl delete pod ' + request.name + ' -n ' + request.namespace : 'To let the PodDisruptionBudget decide meanwhile: kubectl patch lss ' + params.metadata.name + ' -n ' + request.namespace + " --type=merge -p '{\"spec\":{\"eviction\":{\"unanswered\":\"PDB\"}}}'")
 ---
 # Only the operator brings a LiStatefulSet's pod back. So this binding stays through a suspension and an uninstall.
 apiVersion: admissionregistration.k8s.io/v1

@@ -26,7 +26,7 @@ spec:
         authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
       reason: Forbidden
       messageExpression: >-
-        'only the operator deletes ' + request.resource.resource + ', and recreates them if they go; edit or delete the LiStatefulSet ' + oldObject.spec.set + ' instead'
+        'only the operator deletes ' + request.resource.resource + ', and it recreates any that are missing; edit or delete the LiStatefulSet ' + oldObject.spec.set + ' instead'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

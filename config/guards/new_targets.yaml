@@ -25,7 +25,7 @@ spec:
         (oldObject == null ? '' : oldObject.metadata.?annotations[?'assent.dev/answered'].orValue(''))
         && 'assent.dev/answered' in object.metadata.?annotations.orValue({})
       messageExpression: >-
-        'the Assent operator did not answer, so this guards nothing new until it is back; see: kubectl assent scan -n ' + request.namespace
+        'the Assent operator did not answer, so this Policy guards nothing new until the operator is back; see: kubectl assent scan -n ' + request.namespace
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

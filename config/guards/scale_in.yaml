@@ -48,11 +48,11 @@ spec:
   validations:
     - expression: "variables.confirmed || !variables.losesData"
       messageExpression: >-
-        'spec.replicas: after 0 the pods would come back without their data; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true and spec.scaleIn.maxPercent: 100 beforehand, or confirm it with the annotation assent.dev/confirm-replicas: "' + variables.confirmation + '", good for this edit'
+        'spec.replicas: scaling to 0 would lose the data of all pods; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true and spec.scaleIn.maxPercent: 100 beforehand, or confirm it with the annotation assent.dev/confirm-replicas: "' + variables.confirmation + '", which is valid for this edit only'
     - expression: >-
         (variables.before - variables.after) * 100 <= variables.percent * variables.before || variables.confirmed
       messageExpression: >-
-        'spec.replicas: from ' + string(variables.before) + ' to ' + string(variables.after) + ' removes more than ' + string(variables.percent) + '% of the pods (spec.scaleIn.maxPercent) in one edit; ' + variables.steps + 'confirm it with the annotation assent.dev/confirm-replicas: "' + variables.confirmation + '", good for this edit'
+        'spec.replicas: from ' + string(variables.before) + ' to ' + string(variables.after) + ' removes more than ' + string(variables.percent) + '% of the pods (spec.scaleIn.maxPercent) in one edit; ' + variables.steps + 'confirm it with the annotation assent.dev/confirm-replicas: "' + variables.confirmation + '", which is valid for this edit only'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -105,10 +105,10 @@ spec:
         (params.spec.?retention.?whenScaled.orValue('Retain') == 'Delete' || !params.spec.?retention.?reuse.orValue(true))
   validations:
     - expression: "params.metadata.name != request.name || !has(params.spec.guards)"
-      messageExpression: "'spec.replicas: this set only stands in for ' + params.spec.guards.kind + ' ' + request.name + '; scale that'"
+      messageExpression: "'spec.replicas: this set only stands in for ' + params.spec.guards.kind + ' ' + request.name + '; scale that workload instead'"
     - expression: "params.metadata.name != request.name || variables.confirmed || !variables.losesData"
       messageExpression: >-
-        'spec.replicas: after 0 the pods would come back without their data; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true and spec.scaleIn.maxPercent: 100 beforehand, or confirm it first: kubectl annotate --overwrite lss ' + request.name + ' assent.dev/confirm-replicas=' + variables.confirmation
+        'spec.replicas: scaling to 0 would lose the data of all pods; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true and spec.scaleIn.maxPercent: 100 beforehand, or confirm it first: kubectl annotate --overwrite lss ' + request.name + ' assent.dev/confirm-replicas=' + variables.confirmation
     - expression: >-
         params.metadata.name != request.name || variables.confirmed ||
         (variables.before - variables.after) * 100 <= variables.percent * variables.before

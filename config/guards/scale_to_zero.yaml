@@ -35,7 +35,7 @@ spec:
         variables.set.metadata.?annotations[?'assent.dev/observed'] == variables.set.metadata.?labels[?'assent.dev/policy'] ||
         variables.set.metadata.?annotations[?'assent.dev/confirm-replicas'].orValue('') == variables.confirmation
       messageExpression: >-
-        'spec.replicas: after 0 the pods would come back without their data; set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or confirm it first: kubectl annotate --overwrite statefulset ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
+        'spec.replicas: scaling to 0 would lose the data of all pods; set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or confirm it first: kubectl annotate --overwrite statefulset ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

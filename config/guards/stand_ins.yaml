@@ -24,7 +24,7 @@ spec:
     # Anybody may create a stand-in, since a restore from a backup does.
     - expression: "request.operation != 'CREATE' || !variables.standIn || !object.spec.?deletionProtection.orValue(false)"
       reason: Forbidden
-      message: "spec.deletionProtection: a set with spec.guards has none; remove spec.guards, which only the operator writes"
+      message: "spec.deletionProtection: is not allowed on a set with spec.guards; remove spec.guards, which only the operator writes"
     - expression: "!variables.operator || variables.standIn"
       reason: Forbidden
       message: "the operator writes only LiStatefulSets with spec.guards"
@@ -37,7 +37,7 @@ spec:
     - expression: "variables.operator || !variables.standIn || request.operation != 'UPDATE' || object.spec == oldObject.spec"
       reason: Forbidden
       messageExpression: >-
-        'spec: this set only stands in for ' + oldObject.spec.guards.kind + ' ' + (oldObject.spec.guards.kind == 'Policy' ? oldObject.spec.guards.targetedBy : request.name) + '; edit that, and write options as its annotations, such as assent.dev/paused. Canaries, swaps, removing any index and updates in place need: kubectl assent take-over ' + request.name
+        'spec: this set only stands in for ' + oldObject.spec.guards.kind + ' ' + (oldObject.spec.guards.kind == 'Policy' ? oldObject.spec.guards.targetedBy : request.name) + '; edit that object instead, and write options as its annotations, such as assent.dev/paused. Canaries, swaps, removing any index and updates in place need: kubectl assent take-over ' + request.name
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

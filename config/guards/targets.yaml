@@ -72,7 +72,7 @@ spec:
     - expression: "request.operation == 'CREATE' || variables.lost || variables.cleanup || variables.itself || variables.confirmed || variables.operator"
       reason: Forbidden
       messageExpression: >-
-        'Assent deletes this pod once its policy approves; see: kubectl get op. The request lasts a minute from the last try. To delete it unasked, first: kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + request.namespace + ' assent.dev/confirm-deletion=true'
+        'Assent deletes this pod once its policy approves; see: kubectl get op. The delete request expires a minute after the last attempt. To delete the pod without an approval, first run: kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + request.namespace + ' assent.dev/confirm-deletion=true'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -188,7 +188,7 @@ spec:
   validations:
     - expression: "size(params.spec.?volumeClaimTemplates.orValue([])) == 0 || variables.whenScaled != 'Delete' || variables.given == variables.confirmation"
       messageExpression: >-
-        'spec.replicas: after 0 the pods would come back without their data; set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or confirm it first: kubectl annotate --overwrite statefulset ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
+        'spec.replicas: scaling to 0 would lose the data of all pods; set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or confirm it first: kubectl annotate --overwrite statefulset ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

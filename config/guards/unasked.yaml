@@ -31,7 +31,7 @@ spec:
         request.operation != 'DELETE' || oldObject.metadata.labels[?'assent.dev/guard'] == optional.of('by-target') ||
         request.userInfo.username.startsWith('system:serviceaccount:kube-system:')
       messageExpression: >-
-        'deleting ' + oldObject.metadata.name + ' asks no policy, even if other members are down; an eviction would, as by kubectl drain without --disable-eviction'
+        'deleting ' + oldObject.metadata.name + ' skips policy approval, even if other members are down; to wait for approval, evict the pod, as kubectl drain does without --disable-eviction'
     # The kubelet restarts a container whose image has changed, and one whose resizePolicy says so for a resource that has changed.
     - expression: >-
         request.operation != 'UPDATE' || !object.spec.containers.exists(c, oldObject.spec.containers.exists(was, was.name == c.name &&
@@ -39,7 +39,7 @@ spec:
         (dyn(c).?resources.?requests[?p.resourceName] != dyn(was).?resources.?requests[?p.resourceName] ||
         dyn(c).?resources.?limits[?p.resourceName] != dyn(was).?resources.?limits[?p.resourceName])))))
       messageExpression: >-
-        'this restarts a container of ' + oldObject.metadata.name + ' and asks no policy, even if other members are down; a change of the template of its set would'
+        'this restarts a container of ' + oldObject.metadata.name + ' without policy approval, even if other members are down; to wait for approval, change the pod template of its set instead'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -26,7 +26,7 @@ spec:
   validations:
     - expression: size(variables.owed) == 0
       messageExpression: >-
-        (object == null ? 'Assent can no longer undo ' : 'if its set is no target anymore, Assent cannot undo ') +
+        (object == null ? 'Assent can no longer undo ' : 'if the StatefulSet is no longer a target, Assent cannot undo ') +
         variables.owed.map(r, r.need.action + ' for ' + r.pod).join(', ') + '; undo that by hand'
 ---
 apiVersion: admissionregistration.k8s.io/v1
