@@ -12,19 +12,20 @@ import (
 func installCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "install FILE",
-		Short: "As an init container: copy this binary to a volume, for a container of another image",
+		Short: "Run as an init container: copy this binary to a volume, so that a container with another image can run it",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			self, err := os.Executable()
 			if err != nil {
 				return fmt.Errorf("finding this binary: %w", err)
 			}
-			return copyProgram(self, args[0])
+			return copyBinary(self, args[0])
 		},
 	}
 }
 
-func copyProgram(from, to string) error {
+// copyBinary copies a file, and makes a new copy executable.
+func copyBinary(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {
 		return fmt.Errorf("reading this binary: %w", err)

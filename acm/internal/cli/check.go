@@ -15,26 +15,29 @@ func checkCommand() *cobra.Command {
 	var key bundle.KeyFile
 	cmd := &cobra.Command{
 		Use:   "check DIR...",
-		Short: "Show what is wrong with bundles, line by line",
-		Long: `Take each bundle through the same gate as acm test and acm serve. Print what is wrong, with the place, the line as it is
-written, and what to write instead, and one line for each bundle. Warnings block nothing. The exit code is 1 when a bundle
-is refused, and also, though acm serve would take it, when it has no tests or when its tests reach none of its rules.`,
+		Short: "Validate bundles, and show each problem with its source line",
+		Long: `Validate each bundle as acm test and acm serve do. Print each problem with its file, its source line and a suggested fix, and then
+one summary line for each bundle. Warnings do not fail the command.
+
+The exit code is 1 if a bundle is refused. It is also 1 if a bundle has no tests, or if its tests reach none of its rules,
+although acm serve would load such a bundle.`,
 		Example: "  acm check ledger\n  acm check bundles",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			out := cmd.OutOrStdout()
-			return eachBundle(cmd.Context(), out, dirs, key, nil, func(gate bundle.Gate, f bundle.Folder) bool { return checkOne(cmd.Context(), out, gate, f) })
+			visit := func(gate bundle.Gate, f bundle.Folder) bool { return checkBundle(cmd.Context(), out, gate, f) }
+			return eachBundle(cmd.Context(), out, dirs, key, nil, visit)
 		},
 	}
-	keyFlags(cmd.Flags(), &key)
+	addKeyFlags(cmd.Flags(), &key)
 	return cmd
 }
 
-// checkOne prints one bundle's problems and warnings, and gives whether it would be put in force and is tested.
-func checkOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder) bool {
+// checkBundle prints one bundle's problems and warnings. It reports whether an ACM would load the bundle, and the bundle is tested.
+func checkBundle(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Folder) bool {
 	content, err := bundle.Read(f)
 	if err != nil {
-		return refused(out, f.Name, err)
+		return printRefusal(out, f.Name, err)
 	}
 	loaded, _, err := gate.Load(ctx, content)
 	if err != nil {
@@ -45,15 +48,16 @@ func checkOne(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.Fol
 		return false
 	}
 	for _, w := range loaded.Bundle.Warnings {
-		printProblem(out, severity(w), w, content)
+		printProblem(out, warningPrefix(w), w, content)
 	}
-	return conclude(out, f, loaded)
+	return printSummaryLine(out, f, loaded)
 }
 
-// printProblem prints a problem and below it the line that it is about.
-func printProblem(out io.Writer, kind string, p bundle.Problem, c *bundle.Content) {
-	fmt.Fprintf(out, "%s%s\n", kind, p)
-	lines := strings.Split(string(c.Files[strings.TrimPrefix(p.File, c.Name+"/")]), "\n")
+// printProblem prints a problem after the prefix, and below it the source line that has the problem.
+func printProblem(out io.Writer, prefix string, p bundle.Problem, c *bundle.Content) {
+	fmt.Fprintf(out, "%s%s\n", prefix, p)
+	file := strings.TrimPrefix(p.File, c.Name+"/")
+	lines := strings.Split(string(c.Files[file]), "\n")
 	if p.Line > 0 && p.Line <= len(lines) {
 		fmt.Fprintf(out, "%6d | %s\n", p.Line, strings.TrimSpace(lines[p.Line-1]))
 	}

@@ -21,7 +21,7 @@ import (
 //go:embed skeleton
 var skeleton embed.FS
 
-// skeletonFiles are the bundle's files by where they come from.
+// skeletonFiles maps each template to its name in the new bundle.
 var skeletonFiles = []struct{ from, to string }{
 	{"manifest.json", ".manifest"},
 	{"policy.rego.txt", "policy.rego"},
@@ -36,7 +36,7 @@ var (
 	beforeLetter = regexp.MustCompile(`^[^a-z]+`)
 )
 
-// nextSteps takes the bundle's folder, its name as a Policy, and its name in the ACM.
+// nextSteps is a format with three arguments: the bundle's folder, its name as a Policy, and its name in the ACM.
 const nextSteps = `%[1]s: bundle created
 try it: acm test %[1]s
 write its name in the label assent.dev/policy, or in spec.policy:
@@ -48,10 +48,12 @@ func newCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Write a bundle that passes its tests, to start from",
-		Long: `Write the folder of a new bundle: manifest, policy, thresholds, tests and a README. It passes acm test and opa test
-as it is. A hyphen in NAME becomes an underscore in the package. So the bundle session-cache is the policy session_cache
-when the ACM loads it, and session-cache when acm policy ships it as a Policy.`,
+		Short: "Create a new bundle with passing tests",
+		Long: `Create the folder of a new bundle, with a manifest, a policy, thresholds, tests and a README. It passes acm test and opa test
+unchanged.
+
+A hyphen in NAME becomes an underscore in the Rego package. So the bundle session-cache is the policy session_cache when the ACM
+loads it, and session-cache when acm policy ships it as a Policy.`,
 		Example: "  acm new ledger\n  acm new session-cache --dir bundles",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -65,10 +67,10 @@ when the ACM loads it, and session-cache when acm policy ships it as a Policy.`,
 // runNew writes the bundle into a folder of its own below parent.
 func runNew(out io.Writer, name, parent string) error {
 	if !bundleName.MatchString(name) {
-		return fmt.Errorf("the name %q: want lower-case letters, digits and single hyphens, beginning with a letter, such as %q", name, properName(name))
+		return fmt.Errorf("the name %q: want lower-case letters, digits and single hyphens, beginning with a letter, such as %q", name, suggestName(name))
 	}
-	if tested, ends := strings.CutSuffix(name, "test"); ends && strings.TrimRight(tested, "-_") != tested {
-		return fmt.Errorf("the name %q: a name that ends in test is that of another bundle's tests; take one such as %q", name, name+"-app")
+	if strings.HasSuffix(name, "-test") || strings.HasSuffix(name, "_test") {
+		return fmt.Errorf("the name %q: names that end in test are reserved for the tests of bundles; use a name such as %q", name, name+"-app")
 	}
 	dir := filepath.Join(parent, name)
 	if err := os.MkdirAll(parent, 0o755); err != nil {
@@ -95,8 +97,8 @@ func runNew(out io.Writer, name, parent string) error {
 	return nil
 }
 
-// properName is the nearest name that is allowed.
-func properName(name string) string {
+// suggestName returns the nearest valid name of a bundle.
+func suggestName(name string) string {
 	near := notInAName.ReplaceAllString(strings.ToLower(name), "-")
 	near = strings.Trim(beforeLetter.ReplaceAllString(near, ""), "-")
 	return cmp.Or(near, "ledger")

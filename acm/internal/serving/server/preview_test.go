@@ -65,7 +65,7 @@ func TestPreviewOfAnotherClusterNamesTheOneThatIsKnown(t *testing.T) {
 		Application: &acmv1.Application{Cluster: "prod", Namespace: "default", Name: "etcd"}, Type: acmv1.OperationType_OPERATION_TYPE_DISRUPTION, Pods: []string{"etcd-1"},
 	})
 	require.Equal(t, codes.NotFound, status.Code(err))
-	require.Contains(t, err.Error(), `default/etcd is in cluster "", says its operator, and not in "prod"`)
+	require.Contains(t, err.Error(), `the operator of default/etcd reports it in cluster "", and not in "prod"`)
 }
 
 // Clusters may call their applications alike.
@@ -105,7 +105,7 @@ func TestPreviewOfAnApplicationWithoutAPolicyLeavesNoTrace(t *testing.T) {
 	})
 	require.Equal(t, codes.FailedPrecondition, status.Code(err))
 	require.ErrorContains(t, err, "acm preview --policy")
-	require.Empty(t, w.server.all())
+	require.Empty(t, w.server.applicationsSnapshot())
 }
 
 func TestANameThatCouldLeaveItsPathOrQueryIsRefused(t *testing.T) {
@@ -116,11 +116,11 @@ func TestANameThatCouldLeaveItsPathOrQueryIsRefused(t *testing.T) {
 			_, evaluated := w.acm.Evaluate(t.Context(), &acmv1.EvaluateRequest{Application: a})
 			for _, err := range []error{previewed, evaluated} {
 				require.Equal(t, codes.InvalidArgument, status.Code(err), name)
-				require.ErrorContains(t, err, "is no name of Kubernetes")
+				require.ErrorContains(t, err, "is not a valid Kubernetes name")
 			}
 		}
 	}
-	require.Empty(t, w.server.all())
+	require.Empty(t, w.server.applicationsSnapshot())
 }
 
 func TestPreviewAsksForTheState(t *testing.T) {
@@ -159,12 +159,12 @@ func TestPreviewAsksForTheState(t *testing.T) {
 		reader, _ := f.connect(f.a, service)
 		watch(t, reader, true)
 		watch(t, f.a.acm, false)
-		require.False(t, f.a.server.requestState(key{namespace: "default", name: "etcd"}))
+		require.False(t, f.a.server.requestState(applicationKey{namespace: "default", name: "etcd"}))
 	})
 	t.Run("through another replica", func(t *testing.T) {
 		f := newFleet(t, clientsOfAFleet())
 		stream := watch(t, f.a.acm, true)
-		wait.For(t, "the forwarded stream", func() bool { return f.b.server.requestState(key{namespace: "default", name: "etcd"}) })
+		wait.For(t, "the forwarded stream", func() bool { return f.b.server.requestState(applicationKey{namespace: "default", name: "etcd"}) })
 		told, err := stream.Recv()
 		require.NoError(t, err)
 		require.Equal(t, acmv1.CausePreview, told.GetCause())
