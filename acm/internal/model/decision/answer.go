@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// DenyRetry is how long a deny parks its instance when no reason gives a retry_after.
+// DenyRetry is how long a denied instance waits for its next evaluation, unless a reason has a retry_after.
 const DenyRetry = 10 * time.Minute
 
 // Answer is the reply to one request.
@@ -17,28 +17,29 @@ type Answer struct {
 	Decisions     []Decision
 }
 
-// Decision answers one instance and stage.
+// Decision is the result for one stage of one instance.
 type Decision struct {
 	ID string
 	Step
 	Judgement
-	// Parameters, for an approval, reach the pod.
+	// Parameters of an approval are passed on to the pod.
 	Parameters     map[string]string
 	BundleRevision string
 	FactsVersion   string
 	// FactsAge is the age of the oldest source used.
 	FactsAge time.Duration
-	// ExpiresAfter, for an approval, counts from the send of the request.
+	// ExpiresAfter is how long an approval is valid, counted from when the operator sent the request.
 	ExpiresAfter time.Duration
-	// DenialToken, for a deny, comes back with the instance while it is parked.
+	// DenialToken is set for a deny. The operator sends it back with the instance while that is Denied.
 	DenialToken string
-	// MaxPreparing, for a defer with needs, is how many pods the policy lets prepare at once; 0 when it leaves that to the caps.
+	// MaxPreparing is set for a defer with needs. It is how many pods may prepare at once, or 0 if the caps' limits apply.
 	MaxPreparing int
-	// RebuildChecked, for an approval, says that the step has passed RebuildRefusal and RebuildDelay.
+	// RebuildChecked is true for an approval whose step has passed RebuildRefusal and RebuildDelay.
 	RebuildChecked bool
 }
 
-// DenialToken changes when a denied instance deserves a new answer: with its key, the bundle's revision, or the overrides in force.
+// DenialToken returns a hash of the instance's key, the bundle's revision and the overrides in force.
+// A denied instance is evaluated again when the hash changes.
 func (s *State) DenialToken(i *Instance, revision string, now time.Time) string {
 	text := fmt.Appendf(nil, "%q %q", i.Key, revision)
 	for n := range s.Disabled {

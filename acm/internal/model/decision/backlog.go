@@ -8,43 +8,43 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Backlog are pods of one set whose deployment waits and is not asked about. They count as peers.
+// Backlog lists the pods of one set that wait for a deployment, and that the request leaves out. They count as peers.
 type Backlog struct {
 	Set string
-	// Indices are of pods named <set>-<index>. Pods are the others.
+	// Indices stand for the pods named <set>-<index>. Pods lists those with other names.
 	Indices []facts.Range
 	Pods    []string
 }
 
-// checkBacklog says what is wrong with a request's backlog; empty when nothing is.
+// checkBacklog returns what is wrong with a request's backlog, or "".
 func checkBacklog(backlog []Backlog, sets map[string]bool) string {
 	left := maxIndices
 	for _, b := range backlog {
 		switch {
-		case !sets[b.Set] || len(b.Set) > longestSet:
-			return fmt.Sprintf("the backlog names set %.80q, which is not among the sets or has more than %d characters", b.Set, longestSet)
-		case !countable(b.Indices, &left):
+		case !sets[b.Set] || len(b.Set) > maxSetNameLength:
+			return fmt.Sprintf("the backlog names set %.80q, which is not among the sets or has more than %d characters", b.Set, maxSetNameLength)
+		case !rangesFit(b.Indices, &left):
 			return fmt.Sprintf("the backlog of set %s runs backward or below 0, or all together have more than %d indices", b.Set, maxIndices)
 		}
 	}
 	return ""
 }
 
-// longestSet is that of a label's value in Kubernetes. Each index of a backlog repeats the name.
-const longestSet = 63
+// maxSetNameLength is the limit of a label's value in Kubernetes. It bounds memory, since each pod of a backlog repeats the set's name.
+const maxSetNameLength = 63
 
-// Unasked keeps the pods of a backlog by name. It changes far less often than requests come. The zero value is empty.
+// Unasked caches the pod names of a backlog, which changes far less often than requests come. The zero value is empty.
 type Unasked struct {
-	of   []Backlog
-	pods []string
+	backlog []Backlog
+	pods    []string
 }
 
-// Pods are sorted, each once. The caller must not change them.
+// Pods returns the names of the backlog's pods, sorted and without duplicates. The caller must not change them.
 func (u *Unasked) Pods(backlog []Backlog) []string {
 	same := func(a, b Backlog) bool {
 		return a.Set == b.Set && slices.Equal(a.Indices, b.Indices) && slices.Equal(a.Pods, b.Pods)
 	}
-	if slices.EqualFunc(u.of, backlog, same) {
+	if slices.EqualFunc(u.backlog, backlog, same) {
 		return u.pods
 	}
 	var pods []string
@@ -57,6 +57,7 @@ func (u *Unasked) Pods(backlog []Backlog) []string {
 		}
 	}
 	slices.Sort(pods)
-	u.of, u.pods = backlog, slices.Compact(pods)
+	u.backlog = backlog
+	u.pods = slices.Compact(pods)
 	return u.pods
 }

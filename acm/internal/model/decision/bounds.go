@@ -17,13 +17,16 @@ const (
 	valueBytes = 8
 )
 
-// bounded shortens what is only for people. The verdict, and the reasons that the operator stores, stay.
-func (j Judgement) bounded() Judgement {
+// withinSizeLimit drops details and surplus reasons until the judgement takes about maxJudgementBytes.
+// It keeps the verdict, and the reasons that the operator stores.
+func (j Judgement) withinSizeLimit() Judgement {
 	left := maxJudgementBytes
-	j.Reasons, j.Warnings = fitting(j.Reasons, &left), fitting(j.Warnings, &left)
+	j.Reasons = truncateReasons(j.Reasons, &left)
+	j.Warnings = truncateReasons(j.Warnings, &left)
 	for _, reasons := range [...][]Reason{j.Reasons, j.Warnings} {
 		for i := range reasons {
-			if after := left; fits(reasons[i].Details, maxDetailsDepth, &after) {
+			after := left
+			if detailsFit(reasons[i].Details, maxDetailsDepth, &after) {
 				left = after
 			} else {
 				reasons[i].Details = nil
@@ -33,8 +36,9 @@ func (j Judgement) bounded() Judgement {
 	return j
 }
 
-// fitting cuts the messages, and keeps the reasons for which room is left.
-func fitting(reasons []Reason, left *int) []Reason {
+// truncateReasons shortens each message, and subtracts each reason's size from left.
+// It returns the reasons that fit, but at least the first acmv1.MaxReasons.
+func truncateReasons(reasons []Reason, left *int) []Reason {
 	for i := range reasons {
 		r := &reasons[i]
 		r.Message = acmv1.CutText(r.Message, acmv1.MaxReasonMessage)
@@ -50,20 +54,22 @@ func fitting(reasons []Reason, left *int) []Reason {
 	return reasons
 }
 
-// fits takes the size of decoded JSON off what is left.
-func fits(value any, depth int, left *int) bool {
+// detailsFit subtracts the size of decoded JSON from left, and reports whether the value stays within left and depth.
+func detailsFit(value any, depth int, left *int) bool {
 	switch v := value.(type) {
 	case string:
 		*left -= len(v)
 	case []any:
 		for _, member := range v {
-			if *left -= valueBytes; depth == 0 || !fits(member, depth-1, left) {
+			*left -= valueBytes
+			if depth == 0 || !detailsFit(member, depth-1, left) {
 				return false
 			}
 		}
 	case map[string]any:
 		for key, member := range v {
-			if *left -= valueBytes + len(key); depth == 0 || !fits(member, depth-1, left) {
+			*left -= valueBytes + len(key)
+			if depth == 0 || !detailsFit(member, depth-1, left) {
 				return false
 			}
 		}

@@ -11,24 +11,25 @@ type Cap struct {
 	Taken []string
 }
 
-// Budget is what the caps leave while one request is decided, by set. It only adds that request's approvals to the operator's
-// count, so that no approval is given that the operator would not act on.
-type Budget map[string]*room
+// Budget tracks how full each cap is while one request is decided. The key is the set, or "" for the application.
+// It only adds the request's approvals to the operator's count, so that the ACM gives no approval that the operator would not act on.
+type Budget map[string]*capCount
 
-type room struct {
+// capCount is the usage of one cap.
+type capCount struct {
 	limit int
 	taken map[string]bool
-	// reported: a step has met this cap already.
+	// reported is true once this cap has blocked a step.
 	reported bool
-	// full says why nothing more fits. It is made once for each count.
-	full string
+	// fullMessage caches the message of a full cap. It is reset when the count changes.
+	fullMessage string
 }
 
-// NewBudget is the budget before the first approval.
+// NewBudget returns the usage before the request's first approval.
 func NewBudget(caps []Cap) Budget {
 	b := make(Budget, len(caps))
 	for _, c := range caps {
-		b[c.Set] = &room{limit: c.Limit, taken: make(map[string]bool, len(c.Taken))}
+		b[c.Set] = &capCount{limit: c.Limit, taken: make(map[string]bool, len(c.Taken))}
 		for _, unit := range c.Taken {
 			b[c.Set].taken[unit] = true
 		}
@@ -36,35 +37,45 @@ func NewBudget(caps []Cap) Budget {
 	return b
 }
 
-// Take counts an approved step.
+// Take counts an approved step against the caps of its set and of the application.
 func (b Budget) Take(i *Instance) {
 	for _, set := range []string{i.Set, ""} {
 		if r := b[set]; r != nil && i.CapUnit != "" {
-			r.taken[i.CapUnit], r.full = true, ""
+			r.taken[i.CapUnit] = true
+			r.fullMessage = ""
 		}
 	}
 }
 
-// Blocks says why the step does not fit; empty when it does. First is true for the first step that meets a full cap:
-// the policy's reasons about that step are worth showing too.
+// Blocks returns why a cap has no room for the step, or "" if the step fits. first is true for the first step that this cap blocks.
+// The policy's reasons about that step are worth showing too.
 func (b Budget) Blocks(i *Instance) (why string, first bool) {
 	if i.CapUnit == "" || i.CapExempt {
 		return "", false
 	}
 	for _, set := range []string{i.Set, ""} {
 		r := b[set]
-		if r == nil || len(r.taken) < r.limit || len(r.taken) == r.limit && r.taken[i.CapUnit] {
+		if r == nil || r.hasRoomFor(i.CapUnit) {
 			continue
 		}
-		if r.full == "" {
+		if r.fullMessage == "" {
 			what := "the application"
 			if set != "" {
 				what = "set " + set
 			}
-			r.full = fmt.Sprintf("%d of %s's pods are unavailable or in flight, %d allowed", len(r.taken), what, r.limit)
+			r.fullMessage = fmt.Sprintf("%d of %s's pods are unavailable or in flight, %d allowed", len(r.taken), what, r.limit)
 		}
-		first, r.reported = !r.reported, true
-		return r.full, first
+		first = !r.reported
+		r.reported = true
+		return r.fullMessage, first
 	}
 	return "", false
+}
+
+// hasRoomFor reports whether the count is within the limit once the unit is counted too.
+func (r *capCount) hasRoomFor(unit string) bool {
+	if r.taken[unit] {
+		return len(r.taken) <= r.limit
+	}
+	return len(r.taken) < r.limit
 }

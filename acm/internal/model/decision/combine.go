@@ -14,7 +14,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// Reason is one argument of a policy or of the system, checked.
+// Reason is one validated reason or warning, from a policy or from the ACM itself.
 type Reason struct {
 	Code    string
 	Message string
@@ -22,14 +22,14 @@ type Reason struct {
 	RetryAfter time.Duration
 	Details    map[string]any
 	Need       *Need
-	// Disabled: an override switched the reason off; it did not count.
+	// Disabled is true if an override has switched the reason off, so that it did not count.
 	Disabled bool
-	// ByPolicy: a rule gave it, whatever its code is.
+	// ByPolicy is true if a rule gave the reason, whatever its code is.
 	ByPolicy bool
-	// UnknownFact: the rule has the kind "unknown". Subject is the pod that it names, if any.
+	// UnknownFact is true if the reason has the kind "unknown". Subject is the pod that the reason names, if any.
 	UnknownFact bool
 	Subject     string
-	// Final: no waiting ends it.
+	// Final is true if waiting will not end the reason.
 	Final bool
 }
 
@@ -38,7 +38,7 @@ type Need struct {
 	Action     string
 	Subject    string
 	Parameters map[string]any
-	// ByACM asks for the ACM's own action, and Undo for its undo after the step.
+	// ByACM requests the ACM's own action. Undo requests that the action be undone after the step.
 	ByACM, Undo bool
 }
 
@@ -55,76 +55,83 @@ type Judgement struct {
 const DefaultRetry = 5 * time.Second
 
 const (
-	quoteLimit  = 200
-	bundleHint  = "nothing objected and nothing approved; the usual line is `approve if acm.clear`"
-	overrideFmt = "%s (would have %s; disabled until %s by %s: %s)"
-	ignoredFmt  = "%s (would have %s; does not count: %s)"
+	maxQuoteBytes     = 200
+	noApprovalMessage = "nothing objected and nothing approved; the usual line is `approve if acm.clear`"
+	overrideFmt       = "%s (would have %s; disabled until %s by %s: %s)"
+	ignoredFmt        = "%s (would have %s; does not count: %s)"
 )
 
 var codePattern = regexp.MustCompile(`^[a-z][a-z0-9_]*(\.[a-z0-9_]+)+$`)
 
-// protected families of codes cannot be disabled.
-var protected = []string{"policy.", "facts.", "bundle.", "acm."}
+// protectedPrefixes are the prefixes of the codes that no override can disable.
+var protectedPrefixes = []string{"policy.", "facts.", "bundle.", "acm."}
 
-// Combine makes a verdict of what the policy said: system errors first, then disabled reasons
-// become warnings, then deny > defer > approve, and nothing is a defer. A malformed reason never
-// disappears and never denies: it is a defer of its own that quotes what was given. Beside a
-// well-formed deny it is a warning, and a malformed warning stays one.
+// Combine turns a policy's outcome into a judgement. A system error gives a defer.
+// Otherwise disabled reasons become warnings, deny beats defer, and defer beats approve. An outcome with none of them is a defer.
+//
+// A malformed reason never disappears and never denies. It becomes a defer of its own that quotes the value.
+// Beside a well-formed deny it becomes a warning, and a malformed warning stays a warning.
 func Combine(o Outcome, disabled map[string]*Disabled) Judgement {
 	if o.Err != nil {
 		return Failed(o.Err)
 	}
 	c := combiner{disabled: disabled}
-	deny, deferred := c.reasons("deny", o.Deny), c.reasons("defer", o.Defer)
+	deny := c.parseReasons("deny", o.Deny)
+	deferred := c.parseReasons("defer", o.Defer)
 	malformedReasons := c.malformed
 	c.malformed = nil
-	warn := c.reasons("warn", o.Warn)
+	warn := c.parseReasons("warn", o.Warn)
 	j := Judgement{Warnings: slices.Concat(c.muted, warn, c.malformed)}
 	switch {
 	case len(deny) > 0:
-		j.Verdict, j.Reasons, j.Warnings = Deny, deny, append(j.Warnings, malformedReasons...)
+		j.Verdict = Deny
+		j.Reasons = deny
+		j.Warnings = append(j.Warnings, malformedReasons...)
 	case len(deferred)+len(malformedReasons) > 0:
-		j.Verdict, j.Reasons = Defer, append(deferred, malformedReasons...)
+		j.Verdict = Defer
+		j.Reasons = append(deferred, malformedReasons...)
 	case o.Approve == true:
 		j.Verdict = Approve
 	case o.Approve == nil || o.Approve == false:
-		j.Verdict, j.Reasons = Defer, []Reason{{Code: CodePolicyNoApproval, Message: bundleHint}}
+		j.Verdict = Defer
+		j.Reasons = []Reason{{Code: CodePolicyNoApproval, Message: noApprovalMessage}}
 	default:
-		j.Verdict, j.Reasons = Defer, []Reason{malformed("approve", o.Approve, "it is not a boolean")}
+		j.Verdict = Defer
+		j.Reasons = []Reason{malformedReason("approve", o.Approve, "it is not a boolean")}
 	}
-	return j.finish()
+	return j.withNeedsAndRetry()
 }
 
-// Failed is the defer that a failure of the system ends in.
+// Failed returns the defer for a failure of the system.
 func Failed(err *SystemError) Judgement {
-	return Judgement{Verdict: Defer, Reasons: []Reason{{Code: err.Code, Message: err.Message, Details: err.Details}}}.finish()
+	return Judgement{Verdict: Defer, Reasons: []Reason{{Code: err.Code, Message: err.Message, Details: err.Details}}}.withNeedsAndRetry()
 }
 
-// Blocked is the judgement when something beyond the policy stands in the way as well: an approval
-// becomes a defer, and whatever the policy said is shown beside the system's reason.
+// Blocked returns the judgement with the system's reason added to those of the policy.
+// An approval becomes a defer, and a deny stays a deny.
 func (j Judgement) Blocked(err *SystemError) Judgement {
 	j.Reasons, j.Warnings = slices.Clone(j.Reasons), slices.Clone(j.Warnings) // a log may be reading the original
 	j.Reasons = append(j.Reasons, Reason{Code: err.Code, Message: err.Message, Details: err.Details})
 	if j.Verdict == Deny {
-		// Unsorted: the first reason is the one that is shown, and a denial outlasts what else stood in its way.
+		// Do not sort. People see the first reason, and the denial lasts longer than the system's reason.
 		return j
 	}
 	j.Verdict = Defer
-	return j.finish()
+	return j.withNeedsAndRetry()
 }
 
-// finish sorts, and derives needs and retry_after. What a refused step needs stands in its reasons; what an approved one
-// still needs while it goes on, in its notes.
-func (j Judgement) finish() Judgement {
+// withNeedsAndRetry sorts the reasons, derives Needs and RetryAfter from them, and applies the size limit.
+// A refused step's needs come from its reasons. What an approved step still needs while it runs comes from its warnings.
+func (j Judgement) withNeedsAndRetry() Judgement {
 	sortReasons(j.Reasons)
 	sortReasons(j.Warnings)
 	seen := map[string]bool{}
 	j.Needs = nil
-	speaking := j.Reasons
+	withNeeds := j.Reasons
 	if j.Verdict == Approve {
-		speaking = j.Warnings
+		withNeeds = j.Warnings
 	}
-	for _, r := range speaking {
+	for _, r := range withNeeds {
 		if j.Verdict != Approve {
 			j.RetryAfter = max(j.RetryAfter, r.RetryAfter)
 		}
@@ -140,38 +147,39 @@ func (j Judgement) finish() Judgement {
 	if j.RetryAfter == 0 && j.Verdict == Defer {
 		j.RetryAfter = DefaultRetry
 	}
-	return j.bounded()
+	return j.withinSizeLimit()
 }
 
-// sortReasons keeps policy order among equals: by code, then message.
+// sortReasons sorts by code, then by message. Equal reasons keep the policy's order.
 func sortReasons(rs []Reason) {
 	slices.SortStableFunc(rs, func(a, b Reason) int {
 		return cmp.Or(strings.Compare(a.Code, b.Code), strings.Compare(a.Message, b.Message))
 	})
 }
 
+// combiner collects the malformed and the disabled reasons while Combine reads an outcome.
 type combiner struct {
 	disabled  map[string]*Disabled
 	malformed []Reason
 	muted     []Reason
 }
 
-// reasons checks the members of one set; malformed and disabled ones go aside.
-func (c *combiner) reasons(rule string, raw []any) []Reason {
+// parseReasons returns the reasons of one rule that count. It moves malformed ones to c.malformed, and disabled ones to c.muted.
+func (c *combiner) parseReasons(rule string, raw []any) []Reason {
 	var out []Reason
 	for _, value := range raw {
 		r, fault := parseReason(value)
 		switch {
 		case fault != "":
-			c.malformed = append(c.malformed, malformed(rule, value, fault))
-		case rule != "warn" && c.switchedOff(r.Code) != nil:
-			c.mute(r, rule)
-		case r.Disabled && c.switchedOff(r.Code) != nil:
-			// The library has left it out of its answers itself, and tells of which.
+			c.malformed = append(c.malformed, malformedReason(rule, value, fault))
+		case rule != "warn" && c.overrideOf(r.Code) != nil:
+			c.muteReason(r, rule)
+		case r.Disabled && c.overrideOf(r.Code) != nil:
+			// The library has already turned this reason into a warning. The key "would" names the rule that it came from.
 			would, _ := value.(map[string]any)["would"].(string)
-			c.mute(r, would)
-		case c.ignored(r.Code):
-			// A note for those who stay, such as that a member has to be removed, and nobody does.
+			c.muteReason(r, would)
+		case c.ignoredWhileStopped(r.Code):
+			// Drop the warning. It concerns the remaining members, such as that one has to be removed, and none remain.
 		default:
 			out = append(out, r)
 		}
@@ -179,14 +187,15 @@ func (c *combiner) reasons(rule string, raw []any) []Reason {
 	return out
 }
 
-// mute keeps a reason that did not count, with what it would have done and who answers for that.
-func (c *combiner) mute(r Reason, rule string) {
-	d, would := c.switchedOff(r.Code), "deferred"
+// muteReason adds a disabled reason to c.muted. Its message gains what it would have done, and who disabled it or why.
+func (c *combiner) muteReason(r Reason, rule string) {
+	d := c.overrideOf(r.Code)
+	would := "deferred"
 	if rule == "deny" {
 		would = "denied"
 	}
 	r.Disabled = true
-	if d.byPolicy() || d.waived() {
+	if d.byPolicy() || d.isWaiver() {
 		r.Message = fmt.Sprintf(ignoredFmt, r.Message, would, d.Why)
 	} else {
 		r.Message = fmt.Sprintf(overrideFmt, r.Message, would, time.Unix(int64(d.Until), 0).UTC().Format(time.RFC3339), d.By, d.Why)
@@ -194,15 +203,15 @@ func (c *combiner) mute(r Reason, rule string) {
 	c.muted = append(c.muted, r)
 }
 
-// ignored says whether a code does not count because the whole application is stopped.
-func (c *combiner) ignored(code string) bool {
-	d := c.switchedOff(code)
-	return d != nil && d.stops()
+// ignoredWhileStopped reports whether a code does not count because the whole application is stopped.
+func (c *combiner) ignoredWhileStopped(code string) bool {
+	d := c.overrideOf(code)
+	return d != nil && d.byStopCheck()
 }
 
-// switchedOff finds the override of a code or of its check (the first segment).
-func (c *combiner) switchedOff(code string) *Disabled {
-	for _, family := range protected {
+// overrideOf returns the override that disables a code or its check (the code's first segment), or nil.
+func (c *combiner) overrideOf(code string) *Disabled {
+	for _, family := range protectedPrefixes {
 		if strings.HasPrefix(code, family) {
 			return nil
 		}
@@ -214,62 +223,68 @@ func (c *combiner) switchedOff(code string) *Disabled {
 	return c.disabled[check]
 }
 
-func malformed(rule string, value any, fault string) Reason {
+// malformedReason returns the policy.malformed reason that quotes what a rule gave, and says what is wrong with it.
+func malformedReason(rule string, value any, fault string) Reason {
 	quoted, err := json.Marshal(value)
 	if err != nil {
 		quoted = []byte(fmt.Sprintf("%v", value))
 	}
 	text := string(quoted)
-	if len(text) > quoteLimit {
-		// A character that was cut through could not be sent.
-		text = strings.ToValidUTF8(text[:quoteLimit], "") + "..."
+	if len(text) > maxQuoteBytes {
+		// The protocol cannot carry half of a UTF-8 character.
+		text = strings.ToValidUTF8(text[:maxQuoteBytes], "") + "..."
 	}
 	return Reason{Code: CodePolicyMalformed, Message: fmt.Sprintf("%s gave %s: %s", rule, text, fault)}
 }
 
-// parseReason gives the reason, or what is wrong with it.
+// parseReason returns the reason in a rule's value, or else what is wrong with the value.
 func parseReason(value any) (Reason, string) {
 	object, ok := value.(map[string]any)
 	if !ok {
 		return Reason{}, "a reason is an object with code and message"
 	}
 	r := Reason{ByPolicy: true}
-	if r.Code, ok = object["code"].(string); !ok || !codePattern.MatchString(r.Code) {
+	r.Code, ok = object["code"].(string)
+	if !ok || !codePattern.MatchString(r.Code) {
 		return Reason{}, "its code is not a text such as check.what_is_wrong"
 	}
 	if len(r.Code) > acmv1.MaxCode {
 		return Reason{}, fmt.Sprintf("its code is longer than %d bytes", acmv1.MaxCode)
 	}
-	if r.Message, ok = object["message"].(string); !ok || r.Message == "" {
+	r.Message, ok = object["message"].(string)
+	if !ok || r.Message == "" {
 		return Reason{}, "it has no message"
 	}
 	for _, key := range slices.Sorted(maps.Keys(object)) {
-		if fault := r.optional(key, object[key]); fault != "" {
+		if fault := r.setOptionalKey(key, object[key]); fault != "" {
 			return Reason{}, fault
 		}
 	}
 	return r, ""
 }
 
-func (r *Reason) optional(key string, value any) string {
+// setOptionalKey stores one optional key of a reason, and returns what is wrong with its value, or "". It ignores unknown keys.
+func (r *Reason) setOptionalKey(key string, value any) string {
 	var ok bool
 	switch key {
 	case "code", "message":
 		return ""
 	case "retry_after":
-		seconds, isNumber := number(value)
+		seconds, isNumber := asNumber(value)
 		if !isNumber || seconds <= 0 || seconds > acmv1.MaxRetryAfter.Seconds() {
 			return "its retry_after is not a number of seconds above 0 and at most 86400"
 		}
 		r.RetryAfter = time.Duration(math.Ceil(seconds * float64(time.Second)))
 	case "details":
-		if r.Details, ok = value.(map[string]any); !ok {
+		r.Details, ok = value.(map[string]any)
+		if !ok {
 			return "its details are not an object"
 		}
 	case "disabled":
 		r.Disabled = value == true
 	case "kind": // other values of these two keys were always ignored
-		r.UnknownFact, r.Final = value == "unknown", value == "final"
+		r.UnknownFact = value == "unknown"
+		r.Final = value == "final"
 	case "subject":
 		if subject, isText := value.(string); isText && acmv1.TextSize(subject) <= acmv1.MaxSubject {
 			r.Subject = subject
@@ -284,6 +299,7 @@ func (r *Reason) optional(key string, value any) string {
 	return ""
 }
 
+// parseNeed returns the need in a reason's key "need", or else what is wrong with the value.
 func parseNeed(value any) (*Need, string) {
 	const want = "its need is not an object with the texts action and subject"
 	object, ok := value.(map[string]any)
@@ -298,7 +314,8 @@ func parseNeed(value any) (*Need, string) {
 		return nil, want
 	}
 	if p, given := object["parameters"]; given {
-		if n.Parameters, ok = p.(map[string]any); !ok {
+		n.Parameters, ok = p.(map[string]any)
+		if !ok {
 			return nil, "its need's parameters are not an object"
 		}
 	}
@@ -308,7 +325,8 @@ func parseNeed(value any) (*Need, string) {
 	return n, ""
 }
 
-func number(value any) (float64, bool) {
+// asNumber returns a decoded JSON number as a float64. It returns false for any other value.
+func asNumber(value any) (float64, bool) {
 	switch v := value.(type) {
 	case float64:
 		return v, true

@@ -7,17 +7,20 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// GiveWay turns the deferrals of the kind "preference" into notes, once the pod's node is about to go. The library does that for
-// its own checks, since they must not keep acm.clear from holding.
+// GiveWay turns the deferrals of the kind "preference" into warnings when the deadline of the pod's node is near.
+// The library does the same for its own checks in Rego, since they would otherwise keep acm.clear false.
 func (q *Question) GiveWay(o Outcome) Outcome {
-	if at := q.Operation.Deadline; at == nil || *at > q.Now+acmv1.NearDeadline.Seconds() {
+	deadline := q.Operation.Deadline
+	if deadline == nil || *deadline > q.Now+acmv1.NearDeadline.Seconds() {
 		return o
 	}
 	all := o.Defer
-	o.Defer, o.Warn = nil, slices.Clone(o.Warn)
+	o.Defer = nil
+	o.Warn = slices.Clone(o.Warn)
 	for _, value := range all {
 		reason, _ := value.(map[string]any)
-		if r, fault := parseReason(value); fault != "" || reason["kind"] != "preference" {
+		r, fault := parseReason(value)
+		if fault != "" || reason["kind"] != "preference" {
 			o.Defer = append(o.Defer, value)
 		} else {
 			note := maps.Clone(reason)

@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Batch is what all questions of one request share.
+// Batch is what the policy inputs of all steps of one request share.
 type Batch struct {
 	Now   time.Time
 	State *State
@@ -16,7 +16,7 @@ type Batch struct {
 	// Flight grows with each approval of the batch.
 	Flight  *Flight
 	History *History
-	// Options finds the thresholds of a question.
+	// Options returns the thresholds for a step.
 	Options func(OptionsKey) *Options
 	// Unasked are the pods of the state's backlog, sorted.
 	Unasked []string
@@ -27,53 +27,56 @@ type Batch struct {
 	drained map[string]bool
 }
 
-// Derive makes the question for one instance: what the operator and the collectors say, with
-// everything that is in flight, and the step itself, counted as if it had happened.
+// Derive returns the policy's input for one instance.
+// It combines the operator's request with the facts, and counts every step in flight, and this step itself, as if it had happened.
 func (b *Batch) Derive(i *Instance) *Question {
-	d := &derivation{Batch: b, snapshot: b.View.snapshot, step: i.Step, others: b.Flight.around(i.Pod)}
+	d := &derivation{Batch: b, snapshot: b.View.snapshot, step: i.Step, othersInFlight: b.Flight.entriesExcept(i.Pod)}
 	d.outOfService = i.CountsAsUp(d.snapshot.Pods().Get(i.Pod))
 	d.reportedDown = i.Down
-	d.sortFlight()
+	d.classifyInFlight()
 	q := &Question{
 		Now:         Unix(b.Now),
-		Operation:   b.operation(i),
-		Application: b.application(),
+		Operation:   b.operationInput(i),
+		Application: b.applicationInput(),
 		Election:    d.snapshot.Election(),
-		InFlight:    d.others,
+		InFlight:    d.othersInFlight,
 		History:     b.History,
-		Disabled:    b.State.disabled(i.Step, b.Now),
+		Disabled:    b.State.overridesInForce(i.Step, b.Now),
 	}
-	q.Target = d.target()
-	q.Totals = d.totals(q.Target.Quorum, q.Target.Leaders)
+	q.Target = d.targetInput()
+	q.Totals = d.totalsInput(q.Target.Quorum, q.Target.Leaders)
 	q.Take(b.Options(q.OptionsKey()))
 	return q
 }
 
-func (b *Batch) operation(i *Instance) Operation {
+// operationInput returns input.operation for an instance.
+func (b *Batch) operationInput(i *Instance) Operation {
 	op := Operation{
 		ID: i.Operation, Type: i.Type, Stage: i.Stage, Pod: i.Pod, Set: i.Set, Index: i.Index, Incarnation: i.Incarnation,
 		TakesDown: i.TakesDown(), Leaves: i.Leaves(), Joins: i.Joins(), DeletesData: i.DeletesData && i.Leaves(),
 		Cause: i.Cause, Node: i.Node, WaitingSince: Unix(i.WaitingSince), Canary: i.Canary,
-		OutOfService: i.OutOfService, Counterpart: i.Counterpart, OldClaims: oldClaims(i.OldClaims, b.Now),
-		Progress: b.State.progress(i.Operation), Needs: i.Needs, MakesRoom: i.Type == ScaleIn && i.CapExempt && !i.Down,
+		OutOfService: i.OutOfService, Counterpart: i.Counterpart, OldClaims: agesOfOldPVCs(i.OldClaims, b.Now),
+		Progress: b.State.progressOf(i.Operation), Needs: i.Needs, MakesRoom: i.Type == ScaleIn && i.CapExempt && !i.Down,
 		KubernetesWouldWait: i.KubernetesWouldWait,
 	}
 	if i.Type == Deployment {
 		op.RevisionFrom, op.RevisionTo = i.RevisionFrom, i.RevisionTo
-		op.ImagesFrom, op.ImagesTo, op.Rollback = i.ImagesFrom, i.ImagesTo, i.Rollback
+		op.ImagesFrom, op.ImagesTo = i.ImagesFrom, i.ImagesTo
+		op.Rollback = i.Rollback
 	}
 	if !i.Deadline.IsZero() {
 		at := Unix(i.Deadline)
 		op.Deadline = &at
 	}
-	if set := b.State.set(i.Set); set != nil && !set.CanariesDoneAt.IsZero() {
+	if set := b.State.findSet(i.Set); set != nil && !set.CanariesDoneAt.IsZero() {
 		at := Unix(set.CanariesDoneAt)
 		op.CanariesDoneAt = &at
 	}
 	return op
 }
 
-func (b *Batch) application() Application {
+// applicationInput returns input.application.
+func (b *Batch) applicationInput() Application {
 	if b.sets == nil {
 		b.sets = make(map[string]*SetRef, len(b.State.Sets))
 		for _, s := range b.State.Sets {
@@ -87,17 +90,18 @@ func (b *Batch) application() Application {
 	}
 }
 
-func oldClaims(claims []OldClaim, now time.Time) []ClaimAge {
-	out := make([]ClaimAge, 0, len(claims))
-	for _, c := range claims {
+// agesOfOldPVCs returns input.operation.old_claims, sorted by name.
+func agesOfOldPVCs(pvcs []OldClaim, now time.Time) []ClaimAge {
+	out := make([]ClaimAge, 0, len(pvcs))
+	for _, c := range pvcs {
 		out = append(out, ClaimAge{Name: c.Name, AgeSeconds: max(0, Unix(now)-Unix(c.Created))})
 	}
 	slices.SortFunc(out, func(a, b ClaimAge) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 
-// disabled are the overrides in force for the step's pod.
-func (s *State) disabled(step Step, now time.Time) map[string]*Disabled {
+// overridesInForce returns the overrides that apply to the step's pod now, by check or reason code.
+func (s *State) overridesInForce(step Step, now time.Time) map[string]*Disabled {
 	out := map[string]*Disabled{}
 	for i := range s.Disabled {
 		if d := &s.Disabled[i]; d.inForce(step.Set, step.Index, now) {
@@ -107,7 +111,7 @@ func (s *State) disabled(step Step, now time.Time) map[string]*Disabled {
 	return out
 }
 
-// isDrained says whether an instance took the pod out of service.
+// isDrained reports whether an instance took the pod out of service.
 func (b *Batch) isDrained(pod string) bool {
 	if b.drained == nil {
 		b.drained = map[string]bool{}
@@ -120,14 +124,15 @@ func (b *Batch) isDrained(pod string) bool {
 	return b.drained[pod]
 }
 
-// sameType are the pods with an instance of the type that is not denied, sorted. A pod that has left a node which others still have to
-// leave is none of them: it may stay down until they have.
-func (b *Batch) sameType(t Type) []string {
+// podsWithInstanceOf returns the pods that have an instance of the type which is not denied, sorted.
+// It leaves out a pod that has left a node which other pods still have to leave, since that pod may stay down until they have.
+func (b *Batch) podsWithInstanceOf(t Type) []string {
 	if b.waiting == nil {
 		b.waiting = map[Type][]string{}
 		toLeave := map[string]bool{}
 		for i := range b.State.Instances {
-			if in := &b.State.Instances[i]; in.Type == Disruption && in.Node != "" && !in.State.InFlight() {
+			in := &b.State.Instances[i]
+			if in.Type == Disruption && in.Node != "" && !in.State.InFlight() {
 				toLeave[in.Node] = true
 			}
 		}
@@ -143,27 +148,28 @@ func (b *Batch) sameType(t Type) []string {
 			b.waiting[t] = slices.Compact(b.waiting[t])
 		}
 		if len(b.Unasked) > 0 {
-			b.waiting[Deployment] = union(b.Unasked, b.waiting[Deployment])
+			b.waiting[Deployment] = mergeSorted(b.Unasked, b.waiting[Deployment])
 		}
 	}
 	return b.waiting[t]
 }
 
-// derivation is the work of one question.
+// derivation has the intermediate results while Derive builds the input for one step. The step's pod is called the target.
 type derivation struct {
 	*Batch
 	snapshot *facts.Snapshot
 	step     Step
-	// outOfService: an earlier stage or a preparation took the pod asked about out of service. It is evaluated as if it were up.
+	// outOfService is true if an earlier stage or a preparation took the target out of service. It is then evaluated as if it were up.
 	outOfService bool
-	// reportedDown: the operator says that the pod does not serve.
+	// reportedDown is true if the operator reports that the target does not serve.
 	reportedDown bool
-	// others is everybody else's flight; gone and joining are its pods, sorted.
-	others  map[string]*InFlight
-	gone    []string
-	joining []string
-	// falling are those of gone that the index still counts as available.
-	falling []namedPod
+	// othersInFlight are the steps in flight of all pods but the target.
+	othersInFlight map[string]*InFlight
+	// takenDown and joining are the pods that those steps take down or add, sorted.
+	takenDown []string
+	joining   []string
+	// aboutToGoDown are the pods of takenDown that the index still counts as available.
+	aboutToGoDown []namedPod
 	// peers are the pods with the same type waiting or in flight, not denied, sorted. The target may be among them.
 	peers []string
 }
@@ -173,55 +179,63 @@ type namedPod struct {
 	pod  *facts.Pod
 }
 
-// sortFlight looks at each step in flight once.
-func (d *derivation) sortFlight() {
-	d.peers = d.sameType(d.step.Type)
-	var held []string // peers without an instance
-	rest := d.peers
-	d.gone = make([]string, 0, len(d.others))
-	for _, pod := range d.Flight.pods() {
-		e := d.others[pod]
+// classifyInFlight fills in takenDown, joining, aboutToGoDown and peers, in one pass over the steps in flight.
+func (d *derivation) classifyInFlight() {
+	d.peers = d.podsWithInstanceOf(d.step.Type)
+	var approvedOnly []string // peers that have an approval and no instance
+	remaining := d.peers
+	d.takenDown = make([]string, 0, len(d.othersInFlight))
+	for _, pod := range d.Flight.sortedPods() {
+		e := d.othersInFlight[pod]
 		switch {
 		case e == nil:
 			continue
 		case e.Joins:
 			d.joining = append(d.joining, pod)
 		case e.TakesDown:
-			d.gone = append(d.gone, pod)
-			if p := d.snapshot.Pods().Get(pod); p != nil && p.Available && d.counted(pod, p) {
-				d.falling = append(d.falling, namedPod{pod, p})
+			d.takenDown = append(d.takenDown, pod)
+			p := d.snapshot.Pods().Get(pod)
+			if p != nil && p.Available && d.countsInTotals(pod, p) {
+				d.aboutToGoDown = append(d.aboutToGoDown, namedPod{pod, p})
 			}
 		}
-		at, listed := slices.BinarySearch(rest, pod)
-		if rest = rest[at:]; !listed && e.Type == d.step.Type {
-			held = append(held, pod)
+		at, listed := slices.BinarySearch(remaining, pod)
+		remaining = remaining[at:] // both lists are sorted, so the next search can start here
+		if !listed && e.Type == d.step.Type {
+			approvedOnly = append(approvedOnly, pod)
 		}
 	}
-	d.peers = union(d.peers, held)
+	d.peers = mergeSorted(d.peers, approvedOnly)
 }
 
-// goingDown says whether another pod is about to be down although it is available as seen.
+// goingDown reports whether a step in flight takes another pod down, which the facts may still show as available.
 func (d *derivation) goingDown(pod string) bool {
-	e := d.others[pod]
+	e := d.othersInFlight[pod]
 	return e != nil && e.TakesDown
 }
 
-// up says whether a pod is available as seen; the one asked about also when it is only out of service.
-func (d *derivation) up(name string, p *facts.Pod) bool {
-	return p.Available || d.outOfService && name == d.step.Pod && !p.Missing()
+// countsAsUp reports whether the facts show a pod as available. The target also counts if it is only out of service.
+func (d *derivation) countsAsUp(name string, p *facts.Pod) bool {
+	return p.Available || (d.isTargetOutOfService(name) && !p.Missing())
 }
 
-// counted says whether the pod is one of the indices that should exist and is not just joining.
-func (d *derivation) counted(pod string, p *facts.Pod) bool {
-	e := d.others[pod]
+// isTargetOutOfService reports whether the pod is the target, and its own step has taken it out of service.
+func (d *derivation) isTargetOutOfService(pod string) bool {
+	return d.outOfService && pod == d.step.Pod
+}
+
+// countsInTotals reports whether the pod's index should exist, and the pod is not just joining.
+func (d *derivation) countsInTotals(pod string, p *facts.Pod) bool {
+	e := d.othersInFlight[pod]
 	return p != nil && (e == nil || !e.Joins) && d.snapshot.Wanted(p.Set, p.Index)
 }
 
-func (d *derivation) target() Target {
+// targetInput returns input.target.
+func (d *derivation) targetInput() Target {
 	p := d.snapshot.Pods().Get(d.step.Pod)
-	t := Target{Pod: d.step.Pod, Exists: p != nil && !p.Missing(), Down: p != nil && !d.up(d.step.Pod, p)}
+	t := Target{Pod: d.step.Pod, Exists: p != nil && !p.Missing(), Down: p != nil && !d.countsAsUp(d.step.Pod, p)}
 	if t.Exists {
-		t.describe(p)
+		t.copyPodFacts(p)
 	}
 	// A lost pod has no Missing entry if it is not wanted, or if its replacement has its index. Giving it up takes nothing down.
 	isLost := p == nil && d.reportedDown
@@ -232,10 +246,10 @@ func (d *derivation) target() Target {
 		t.IsLeader = e.Leader == d.step.Pod
 	}
 	t.Member = d.snapshot.Members().Get(d.step.Pod)
-	t.Groups, t.Custom = d.memberships(p)
-	t.Quorum = d.quorum(t.Member)
+	t.Groups, t.Custom = d.targetGroups(p)
+	t.Quorum = d.targetQuorum(t.Member)
 	if d.step.Type == ScaleIn {
-		t.Zones = d.zones(p)
+		t.Zones = d.targetZones(p)
 	}
 	t.Peers = namesWithout(d.peers, d.step.Pod)
 	if d.snapshot.Members() != nil {
@@ -245,40 +259,47 @@ func (d *derivation) target() Target {
 		}
 	}
 	if d.snapshot.Shards() != nil {
-		t.Leaders, t.Shards = d.shards()
+		t.Leaders, t.Shards = d.targetLeadersAndShards()
 	}
 	return t
 }
 
-func (t *Target) describe(p *facts.Pod) {
+// copyPodFacts copies the facts of an existing pod into the target.
+func (t *Target) copyPodFacts(p *facts.Pod) {
 	t.Set, t.Index, t.Incarnation, t.Revision = p.Set, &p.Index, &p.Incarnation, p.Revision
 	t.Node, t.Zone, t.Since = p.Node, p.Zone, &p.Since
 	t.Ready, t.Available, t.Terminating = &p.Ready, &p.Available, &p.Terminating
 	t.Ephemeral, t.Stopped = p.Ephemeral, p.Stopped
 }
 
-func (d *derivation) quorum(target *facts.Member) *TargetQuorum {
+// targetQuorum counts the voters before and after the step. It returns nil if no member reports whether it votes.
+func (d *derivation) targetQuorum(target *facts.Member) *TargetQuorum {
 	if !d.View.votesKnown {
 		return nil
 	}
 	q := &TargetQuorum{UpSeen: d.View.upSeen}
-	q.Voters, q.Up, q.Needed = d.View.voters, d.View.upSeen, quorumNeeded(d.View.voters)
-	for _, pod := range d.gone {
+	q.Voters = d.View.voters
+	q.Up = d.View.upSeen
+	q.Needed = quorumNeeded(d.View.voters)
+	for _, pod := range d.takenDown {
 		if votesAndIsUp(d.snapshot.Members().Get(pod)) {
 			q.Up--
 		}
 	}
-	// A pod that is deleted without an Operation votes until its process ends, which nobody may count on.
-	for _, pod := range d.View.going() {
+	// A pod that is deleted without an Operation still votes, but its process may end at any moment.
+	for _, pod := range d.View.terminatingVoters() {
 		if !d.goingDown(pod) {
 			q.Up--
 		}
 	}
 	q.VotersAfter, q.UpAfter = q.Voters, q.Up
-	if p := d.snapshot.Pods().Get(d.step.Pod); d.step.TakesDown() && votesAndIsUp(target) && (p == nil || !p.Terminating) {
+	p := d.snapshot.Pods().Get(d.step.Pod)
+	terminating := p != nil && p.Terminating // the loop above has subtracted such a pod
+	if d.step.TakesDown() && votesAndIsUp(target) && !terminating {
 		q.UpAfter--
 	}
-	switch voter := mayVote(target); {
+	voter := mayVote(target)
+	switch {
 	case voter && d.step.Leaves():
 		q.VotersAfter--
 	case !voter && d.step.Joins():
@@ -288,8 +309,9 @@ func (d *derivation) quorum(target *facts.Member) *TargetQuorum {
 	return q
 }
 
-func (d *derivation) totals(quorum *TargetQuorum, leaders *TargetLeaders) Totals {
-	down, unexpected := d.down()
+// totalsInput returns input.totals.
+func (d *derivation) totalsInput(quorum *TargetQuorum, leaders *TargetLeaders) Totals {
+	down, unexpected := d.downPods()
 	t := Totals{
 		Pods: d.snapshot.Index().Pods, Down: namesOf(down), Unexpected: namesOf(unexpected), LastChange: d.snapshot.LastChange(),
 	}
@@ -303,22 +325,23 @@ func (d *derivation) totals(quorum *TargetQuorum, leaders *TargetLeaders) Totals
 	}
 	if leaders != nil {
 		t.Leaders = &leaders.Leaders
-		names := namesOf(d.leaderless())
+		names := namesOf(d.leaderlessShards())
 		t.Leaderless = &names
 	}
 	return t
 }
 
-// down are the pods that are unavailable or going down; unexpected those that are unavailable, or
-// unhealthy by their own report, and not in flight nor out of service, or whose member's health is unknown. Both sorted.
-func (d *derivation) down() (down, unexpected []string) {
+// downPods returns two sorted lists. down has the pods that are unavailable or going down.
+// unexpected has the pods that are unavailable or report bad health without being in flight or out of service, and those whose health is
+// unknown.
+func (d *derivation) downPods() (down, unexpected []string) {
 	unavailable := d.snapshot.Index().Groups[facts.ByApplication].Get(facts.ByApplication).Down()
-	down = make([]string, 0, len(unavailable)+len(d.falling))
+	down = make([]string, 0, len(unavailable)+len(d.aboutToGoDown))
 	for _, name := range unavailable {
-		if d.outOfService && name == d.step.Pod && !d.snapshot.Pods().Get(name).Missing() {
+		if d.isTargetOutOfService(name) && !d.snapshot.Pods().Get(name).Missing() {
 			continue
 		}
-		e := d.others[name]
+		e := d.othersInFlight[name]
 		if e == nil || !e.Joins {
 			down = append(down, name)
 		}
@@ -326,33 +349,34 @@ func (d *derivation) down() (down, unexpected []string) {
 			unexpected = append(unexpected, name)
 		}
 	}
-	for _, f := range d.falling {
-		down = with(down, f.name)
+	for _, f := range d.aboutToGoDown {
+		down = insertSorted(down, f.name)
 	}
 	for _, name := range d.View.healthUnknown {
-		if d.counted(name, d.snapshot.Pods().Get(name)) {
+		if d.countsInTotals(name, d.snapshot.Pods().Get(name)) {
 			unexpected = append(unexpected, name)
 		}
 	}
 	for _, name := range d.View.unhealthy {
-		if d.others[name] == nil && !d.isDrained(name) && d.counted(name, d.snapshot.Pods().Get(name)) {
+		if d.othersInFlight[name] == nil && !d.isDrained(name) && d.countsInTotals(name, d.snapshot.Pods().Get(name)) {
 			unexpected = append(unexpected, name)
 		}
 	}
 	if d.step.Type == ScaleIn {
-		unexpected = append(unexpected, d.leftBehind()...)
+		unexpected = append(unexpected, d.unwantedDownPods()...)
 	}
 	slices.Sort(unexpected)
 	return down, slices.Compact(unexpected)
 }
 
-// leftBehind are pods that no set wants anymore and that went down without an Operation. For those that stay they do not matter. But
-// they may hold what nobody else has, so they count when one is to go for good. One that never was available holds nothing.
-func (d *derivation) leftBehind() []string {
+// unwantedDownPods returns the pods that no set wants anymore and that went down without an Operation.
+// They do not affect the pods that stay. But they may have the only copy of some data, so they count when a pod is to go for good.
+// A pod that was never available has no data.
+func (d *derivation) unwantedDownPods() []string {
 	var names []string
 	for name, p := range d.snapshot.Down().All() {
-		drained := d.isDrained(name) || d.outOfService && name == d.step.Pod
-		if !drained && d.others[name] == nil && !d.snapshot.Wanted(p.Set, p.Index) && d.snapshot.EverAvailable(p.Set, p.Index) {
+		drained := d.isDrained(name) || d.isTargetOutOfService(name)
+		if !drained && d.othersInFlight[name] == nil && !d.snapshot.Wanted(p.Set, p.Index) && d.snapshot.EverAvailable(p.Set, p.Index) {
 			names = append(names, name)
 		}
 	}

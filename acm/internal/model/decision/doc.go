@@ -1,4 +1,4 @@
-// Package decision turns the operator's request and a fact snapshot into questions for a policy,
-// and a policy's outcome into decisions. It is pure: no I/O, no clock, no context, no logger; every
-// time comes in as an argument. The shapes are those of the policy contract.
+// Package decision turns the operator's request and a snapshot of facts into the input of a policy (the type Question),
+// and the policy's outcome into a decision. It is pure: no I/O, no clock, no context, no logger. The time is always an argument.
+// The JSON forms are those of the policy contract.
 package decision

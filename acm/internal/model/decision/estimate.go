@@ -11,16 +11,17 @@ import (
 // lostAfter is how long a pod must have been down before an operator repairs it beyond the cap.
 const lostAfter = 30 * time.Second
 
-// Estimated is the state with caps that are estimated from the facts. It is for questions that come without the operator's
-// count: a preview, `acm eval`, and an operator that sends no caps.
+// Estimated returns a copy of the state with caps that are estimated from the facts.
+// It is for requests without the operator's count: a preview, `acm eval`, and a request from an operator that sends no caps.
 func (s *State) Estimated(snapshot *facts.Snapshot, flight *Flight, now time.Time) *State {
 	taken := map[string][]string{}
 	take := func(set string, index int) {
-		unit := unitOf(set, index)
-		taken[set], taken[""] = append(taken[set], unit), append(taken[""], unit)
+		unit := capUnitOf(set, index)
+		taken[set], taken[""] = append(taken[set], unit), append(taken[""], unit) // the set's cap, and the application's
 	}
 	for name := range snapshot.Index().Unavailable.All() {
-		if p := snapshot.Pods().Get(name); p != nil && snapshot.EverAvailable(p.Set, p.Index) && !availableElsewhere(snapshot, p.Set, p.Index) {
+		p := snapshot.Pods().Get(name)
+		if p != nil && snapshot.EverAvailable(p.Set, p.Index) && !indexHasAvailablePod(snapshot, p.Set, p.Index) {
 			take(p.Set, p.Index)
 		}
 	}
@@ -33,7 +34,8 @@ func (s *State) Estimated(snapshot *facts.Snapshot, flight *Flight, now time.Tim
 		slices.Sort(units)
 	}
 	e := *s
-	e.Caps, e.Instances = []Cap{{Limit: s.MaxUnavailable, Taken: taken[""]}}, slices.Clone(s.Instances)
+	e.Instances = slices.Clone(s.Instances)
+	e.Caps = []Cap{{Limit: s.MaxUnavailable, Taken: taken[""]}}
 	for _, set := range s.Sets {
 		e.Caps = append(e.Caps, Cap{Set: set.Name, Limit: set.MaxUnavailable, Taken: taken[set.Name]})
 	}
@@ -42,20 +44,24 @@ func (s *State) Estimated(snapshot *facts.Snapshot, flight *Flight, now time.Tim
 		p := snapshot.Pods().Get(i.Pod)
 		i.Down = p != nil && !p.Serves() && !i.OutOfService
 		if i.TakesDown() {
-			i.CapUnit, i.CapExempt = unitOf(i.Set, i.Index), s.nothingToLose(i, p, now)
+			i.CapUnit = capUnitOf(i.Set, i.Index)
+			i.CapExempt = s.isCapExempt(i, p, now)
 		}
 	}
 	return &e
 }
 
-func (s *State) nothingToLose(i *Instance, p *facts.Pod, now time.Time) bool {
+// isCapExempt reports whether a step may go beyond a full cap, because its pod does not exist or will not serve again soon.
+func (s *State) isCapExempt(i *Instance, p *facts.Pod, now time.Time) bool {
 	if p == nil {
 		return !slices.ContainsFunc(s.Pods, func(seen PodVersion) bool { return seen.Name == i.Pod })
 	}
-	return i.Down && (i.Type == ScaleIn || p.Missing() || p.Terminating || Unix(now)-p.Since >= lostAfter.Seconds())
+	isLost := p.Missing() || p.Terminating || Unix(now)-p.Since >= lostAfter.Seconds()
+	return i.Down && (i.Type == ScaleIn || isLost)
 }
 
-func availableElsewhere(snapshot *facts.Snapshot, set string, index int) bool {
+// indexHasAvailablePod reports whether any pod of the index is available, such as a replacement.
+func indexHasAvailablePod(snapshot *facts.Snapshot, set string, index int) bool {
 	for _, p := range snapshot.PodsOf(set, index) {
 		if p.Available {
 			return true
@@ -64,4 +70,5 @@ func availableElsewhere(snapshot *facts.Snapshot, set string, index int) bool {
 	return false
 }
 
-func unitOf(set string, index int) string { return set + "/" + strconv.Itoa(index) }
+// capUnitOf returns the name under which an index counts against the caps.
+func capUnitOf(set string, index int) string { return set + "/" + strconv.Itoa(index) }

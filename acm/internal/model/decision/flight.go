@@ -6,92 +6,99 @@ import (
 	"time"
 )
 
-// Flight is everything that executes or is approved in one application: what the operator reports
-// plus approvals that it does not show yet. The entries are the questions' in_flight.
+// Flight has the steps of one application that are running or approved: those that the operator reports, and the approvals of the current
+// request. Its entries become input.in_flight.
 type Flight struct {
 	byPod map[string]*InFlight
 	steps map[string]Step
-	// sorted are the keys of byPod; nil until a question needs them.
+	// sorted are the keys of byPod. It is nil until sortedPods is called.
 	sorted []string
-	// approved leads from each index that is approved and has no grant yet to its entry in reservations.
-	approved     map[place]int
+	// approved maps each index that has an approval and no grant yet to its position in reservations.
+	approved     map[setIndex]int
 	reservations []Reservation
 	now          time.Time
 	expiresAfter time.Duration
-	// shared: a question holds byPod, so it must not change anymore.
+	// shared is true while a policy's input refers to byPod. The map must then be copied before a change.
 	shared bool
 }
 
-// place is one index of one set.
-type place struct {
+// setIndex identifies one index of one set.
+type setIndex struct {
 	set   string
 	index int
 }
 
-func (s Step) place() place { return place{s.Set, s.Index} }
+func (s Step) toSetIndex() setIndex { return setIndex{s.Set, s.Index} }
 
-// NewFlight is what the operator reports as in flight, and then what it holds. Approvals last for expiresAfter.
+// NewFlight returns the instances that the operator reports as in flight, and the approvals that it holds.
+// An approval is valid for expiresAfter.
 func NewFlight(s *State, now time.Time, expiresAfter time.Duration) *Flight {
-	f := &Flight{byPod: map[string]*InFlight{}, steps: map[string]Step{}, approved: map[place]int{}, now: now, expiresAfter: expiresAfter}
+	f := &Flight{byPod: map[string]*InFlight{}, steps: map[string]Step{}, approved: map[setIndex]int{}, now: now, expiresAfter: expiresAfter}
 	for i := range s.Instances {
 		if in := &s.Instances[i]; in.State.InFlight() {
-			f.add(in.Step, runningEntry(in))
+			f.addStep(in.Step, runningEntry(in))
 		}
 	}
 	for _, h := range s.Holding {
-		f.hold(h)
+		f.addApproval(h)
 	}
 	return f
 }
 
-// Approve puts a step in flight at once, so that the next question of the same request sees it.
+// Approve puts a step in flight at once, so that the input for the request's next step includes it.
 func (f *Flight) Approve(i *Instance, decisionID string) {
 	if f.byPod[i.Pod] != nil {
-		f.byPod, f.shared = f.around(i.Pod), false
+		// The new step replaces the pod's earlier entry.
+		f.byPod = f.entriesExcept(i.Pod)
+		f.shared = false
 	}
-	f.hold(Holding{Step: i.Step, DecisionID: decisionID, Cause: i.Cause, DeletesData: i.DeletesData})
+	f.addApproval(Holding{Step: i.Step, DecisionID: decisionID, Cause: i.Cause, DeletesData: i.DeletesData})
 }
 
-func (f *Flight) hold(h Holding) {
+// addApproval records an approval as a reservation, and puts its step in flight. It expires unless its outcome is unknown.
+func (f *Flight) addApproval(h Holding) {
 	r := Reservation{Holding: h}
 	if h.ApprovedAt.IsZero() {
 		r.ApprovedAt = f.now
 	}
 	if !h.OutcomeUnknown {
-		r.ExpiresAt, f.approved[h.place()] = r.ApprovedAt.Add(f.expiresAfter), len(f.reservations)
+		r.ExpiresAt = r.ApprovedAt.Add(f.expiresAfter)
+		f.approved[h.toSetIndex()] = len(f.reservations)
 	}
 	f.reservations = append(f.reservations, r)
-	f.add(h.Step, approvedEntry(&r))
+	f.addStep(h.Step, approvedEntry(&r))
 }
 
-// Reservations are the approvals that the operator holds, and then those of this request.
+// Reservations returns the approvals that the operator holds, followed by those of this request.
 func (f *Flight) Reservations() []Reservation { return f.reservations }
 
-// add puts a step in flight; the first entry of a pod stays, because one pod executes one step.
-func (f *Flight) add(step Step, entry *InFlight) {
+// addStep puts a step in flight. A pod that has an entry keeps it, because a pod runs one step at a time.
+func (f *Flight) addStep(step Step, entry *InFlight) {
 	if f.byPod[step.Pod] != nil {
 		return
 	}
 	if f.shared {
-		f.byPod, f.shared = maps.Clone(f.byPod), false
+		f.byPod = maps.Clone(f.byPod)
+		f.shared = false
 	}
-	f.byPod[step.Pod], f.steps[step.Pod] = entry, step
+	f.byPod[step.Pod] = entry
+	f.steps[step.Pod] = step
 	if f.sorted != nil {
-		f.sorted = with(f.sorted, step.Pod)
+		f.sorted = insertSorted(f.sorted, step.Pod)
 	}
 }
 
-// pods are those in flight, sorted. The list is valid until the next approval.
-func (f *Flight) pods() []string {
+// sortedPods returns the pods in flight. The list is valid until the next approval.
+func (f *Flight) sortedPods() []string {
 	if f.sorted == nil {
 		f.sorted = slices.Sorted(maps.Keys(f.byPod))
 	}
 	return f.sorted
 }
 
-// around is in_flight for a question about the pod: everybody else's entries, which stay as they are now. The decision log
-// reads them later, while further steps are taken.
-func (f *Flight) around(pod string) map[string]*InFlight {
+// entriesExcept returns input.in_flight for a step of the pod: the entries of all other pods.
+// The map never changes afterwards, because the decision log reads it while further steps are approved.
+func (f *Flight) entriesExcept(pod string) map[string]*InFlight {
 	if f.byPod[pod] == nil {
 		f.shared = true
 		return f.byPod
@@ -101,10 +108,10 @@ func (f *Flight) around(pod string) map[string]*InFlight {
 	return others
 }
 
-// Steps are the steps in flight by pod. Callers must not change it.
+// Steps returns the steps in flight by pod. Callers must not change the map.
 func (f *Flight) Steps() map[string]Step { return f.steps }
 
-// Len is how many pods are in flight.
+// Len returns the number of pods in flight.
 func (f *Flight) Len() int { return len(f.byPod) }
 
 func entryOf(step Step, cause string, deletesData bool) InFlight {
@@ -116,13 +123,16 @@ func entryOf(step Step, cause string, deletesData bool) InFlight {
 
 func runningEntry(i *Instance) *InFlight {
 	e := entryOf(i.Step, i.Cause, i.DeletesData)
-	e.State, e.Since = Running, Unix(i.StateSince)
+	e.State = Running
+	e.Since = Unix(i.StateSince)
 	return &e
 }
 
+// approvedEntry returns the entry of a reservation. One that never expires counts as running.
 func approvedEntry(r *Reservation) *InFlight {
 	e := entryOf(r.Step, r.Cause, r.DeletesData)
-	e.State, e.Since = Approved, Unix(r.ApprovedAt)
+	e.State = Approved
+	e.Since = Unix(r.ApprovedAt)
 	if r.ExpiresAt.IsZero() {
 		e.State = Running
 		return &e
@@ -132,17 +142,17 @@ func approvedEntry(r *Reservation) *InFlight {
 	return &e
 }
 
-// Approved is the step that has an approval without a grant on the same index as this one. Who has a pod's lock is for the
-// operator to say: it does not ask about a step that has to wait for the lock.
+// Approved returns the step on the same index that has an approval and no grant yet, if there is one.
+// Grants are not checked here: the operator manages a pod's lock, and sends no step that has to wait for it.
 func (f *Flight) Approved(step Step) (Step, bool) {
-	if n, found := f.approved[step.place()]; found {
+	if n, found := f.approved[step.toSetIndex()]; found {
 		return f.reservations[n].Step, true
 	}
 	return Step{}, false
 }
 
-// Reservation is an approval that counts as in flight. A zero ExpiresAt never expires: its act was
-// sent and the outcome is unknown.
+// Reservation is an approval that counts as in flight.
+// With a zero ExpiresAt it never expires, because the operator has acted on it and the outcome is unknown.
 type Reservation struct {
 	Holding
 	ExpiresAt time.Time

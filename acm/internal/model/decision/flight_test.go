@@ -12,14 +12,14 @@ func TestAQuestionKeepsItsInFlightWhileFurtherStepsAreTaken(t *testing.T) {
 	take := func(pod string) {
 		step := Step{Operation: "op", Pod: pod, Stage: StageRemove}
 		entry := entryOf(step, "", false)
-		f.add(step, &entry)
+		f.addStep(step, &entry)
 	}
 	take("a-0")
-	asked := f.around("a-1")
+	asked := f.entriesExcept("a-1")
 	take("a-1")
 	require.Len(t, asked, 1)
 	require.NotContains(t, asked, "a-1", "in_flight never holds the pod asked about")
-	again := f.around("a-2")
+	again := f.entriesExcept("a-2")
 	require.Len(t, again, 2)
 	take("a-2")
 	require.Len(t, again, 2)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Codes of the warning by which a Policy in mode Observe tells what it would have done.
+// Codes of the warning that shows what a Policy in mode Observe would have done.
 const (
 	// CodeWouldDefer: a warning beside an approval. The Policy has mode Observe, and would have deferred the step.
 	CodeWouldDefer = "observe.would_defer"
@@ -19,14 +19,15 @@ const floorDetail = "floor_verdict"
 // OfFloor reports whether the platform's floor gave the reason.
 func (r *Reason) OfFloor() bool { return r.Details[floorDetail] != nil }
 
-// Observed is the judgement of a policy that holds nothing, and asks for no preparation.
+// Observed returns the judgement for mode Observe: an approval without needs. A defer or a deny becomes a warning.
 func (j Judgement) Observed() Judgement {
 	out := Judgement{Verdict: Approve}
 	if j.Verdict != Approve {
-		code, codes := CodeWouldDefer, []any{}
+		code := CodeWouldDefer
 		if j.Verdict == Deny {
 			code = CodeWouldDeny
 		}
+		codes := []any{}
 		unknownFact := false
 		for _, r := range j.Reasons {
 			codes = append(codes, r.Code)
@@ -40,15 +41,16 @@ func (j Judgement) Observed() Judgement {
 		w.Need = nil
 		out.Warnings = append(out.Warnings, w)
 	}
-	return out.bounded()
+	return out.withinSizeLimit()
 }
 
-// Above is the judgement once the floor has spoken too. The floor's reasons come first, and nothing is prepared for a step that it holds.
+// Above combines a team's judgement with that of the platform's floor. The stricter verdict wins.
+// The floor's reasons come first, and a step that the floor refuses gets no needs.
 func (j Judgement) Above(floor Judgement) Judgement {
 	if floor.Verdict == Approve {
 		j.Warnings = slices.Concat(j.Warnings, floor.Warnings)
 		j.Reasons = slices.Clone(j.Reasons)
-		return j.bounded()
+		return j.withinSizeLimit()
 	}
 	if j.Verdict == Deny && floor.Verdict != Deny {
 		return j
@@ -58,7 +60,8 @@ func (j Judgement) Above(floor Judgement) Judgement {
 		details := map[string]any{}
 		maps.Copy(details, r.Details)
 		details[floorDetail] = string(floor.Verdict)
-		r.Details, r.Need = details, nil
+		r.Details = details
+		r.Need = nil
 		out.Reasons = append(out.Reasons, r)
 	}
 	if j.Verdict == floor.Verdict {
@@ -67,15 +70,17 @@ func (j Judgement) Above(floor Judgement) Judgement {
 			out.Reasons = append(out.Reasons, r)
 		}
 	}
-	return out.bounded()
+	return out.withinSizeLimit()
 }
 
-// FloorOf is what the floor said among the reasons of an earlier decision.
-func FloorOf(said []Reason) Judgement {
+// FloorOf recovers the floor's judgement from the reasons of an earlier decision.
+func FloorOf(reasons []Reason) Judgement {
 	floor := Judgement{Verdict: Approve}
-	for _, r := range said {
-		if verdict, _ := r.Details[floorDetail].(string); verdict == string(Defer) || verdict == string(Deny) {
-			floor.Verdict, floor.Reasons = Verdict(verdict), append(floor.Reasons, r)
+	for _, r := range reasons {
+		verdict, _ := r.Details[floorDetail].(string)
+		if verdict == string(Defer) || verdict == string(Deny) {
+			floor.Verdict = Verdict(verdict)
+			floor.Reasons = append(floor.Reasons, r)
 		}
 	}
 	return floor

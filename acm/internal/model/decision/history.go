@@ -7,16 +7,19 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// With is the history after one more pod was allowed to go. The receiver stays as it is: questions in the decision log share it.
+// With returns the history with one more approval. It does not change the receiver, which entries of the decision log share.
 func (h *History) With(now time.Time) *History {
-	return (&History{Since: h.Since, Approved: slices.Concat([]float64{Unix(now)}, h.Approved)}).At(now)
+	next := &History{Since: h.Since, Approved: slices.Concat([]float64{Unix(now)}, h.Approved)}
+	return next.At(now)
 }
 
-// At is the history within its bounds.
+// At returns the history without the entries beyond acmv1.HistoryLength or acmv1.HistoryLimit.
 func (h *History) At(now time.Time) *History {
-	since, n := max(h.Since, Unix(now.Add(-acmv1.HistoryLength))), len(h.Approved)
+	since := max(h.Since, Unix(now.Add(-acmv1.HistoryLength)))
+	n := len(h.Approved)
 	if n > acmv1.HistoryLimit {
-		since, n = max(since, h.Approved[acmv1.HistoryLimit-1]), acmv1.HistoryLimit
+		since = max(since, h.Approved[acmv1.HistoryLimit-1])
+		n = acmv1.HistoryLimit
 	}
 	for n > 0 && h.Approved[n-1] < since {
 		n--

@@ -17,10 +17,10 @@ func (q *Question) LosesOnlyCopy() *SystemError {
 	if op.Cause == CauseRebuild {
 		loss = fmt.Sprintf("a rebuild deletes the volumes of %s", op.Pod)
 	}
-	if q.option("guard", "data") == "unreplicated" {
+	if q.checkOption("guard", "data") == "unreplicated" {
 		return &SystemError{Code: CodeOnlyCopy, Message: loss + ", and its system replicates nothing"}
 	}
-	// Of many shards, those with the fewest copies are listed.
+	// Even if the list of shards is shortened, it has those with the fewest copies.
 	for _, shard := range q.Target.Groups[facts.ByShard] {
 		if shard.Size == 1 {
 			return &SystemError{Code: CodeOnlyCopy, Message: fmt.Sprintf("%s, and no other pod has the shard %s", loss, shard.Name)}

@@ -6,9 +6,10 @@ import (
 	"slices"
 )
 
-// Order ranks the instances that want an answer: those whose pod is in flight already; pods that
-// are down; maintenance by deadline; scale-in; swap; deployment; scale-out; then the oldest, then
-// the highest index. The order is total, so the slices' order in the request does not matter.
+// Order returns the instances that wait for a decision, in the order in which to evaluate them.
+// First come those whose pod is already in flight, then pods that are down, maintenance by deadline, scale-in, swap, deployment and
+// scale-out. Within a rank, the oldest comes first, then the highest index.
+// The order is total, so the order in the request does not matter.
 func Order(s *State, flight *Flight) []*Instance {
 	var waiting []*Instance
 	for i := range s.Instances {
@@ -23,7 +24,7 @@ func Order(s *State, flight *Flight) []*Instance {
 	slices.SortFunc(waiting, func(a, b *Instance) int {
 		return cmp.Or(
 			cmp.Compare(rank[a], rank[b]),
-			cmp.Compare(deadline(a), deadline(b)),
+			cmp.Compare(maintenanceDeadline(a), maintenanceDeadline(b)),
 			a.WaitingSince.Compare(b.WaitingSince),
 			cmp.Compare(b.Index, a.Index),
 			cmp.Compare(a.Set, b.Set),
@@ -41,7 +42,7 @@ func rankOf(i *Instance, flight *Flight) int {
 		return 0
 	case i.Down, i.OutOfService:
 		return 1
-	case maintenance(i):
+	case isMaintenance(i):
 		return 2
 	}
 	switch i.Type {
@@ -56,13 +57,14 @@ func rankOf(i *Instance, flight *Flight) int {
 	}
 }
 
-func maintenance(i *Instance) bool {
+func isMaintenance(i *Instance) bool {
 	return i.Type == Disruption || i.Cause == "maintenance" || i.Cause == "eviction"
 }
 
-// deadline ranks maintenance; everything else has none, and is equal.
-func deadline(i *Instance) float64 {
-	if i.Deadline.IsZero() || !maintenance(i) {
+// maintenanceDeadline returns the deadline of a maintenance step in Unix seconds.
+// It returns infinity for other steps, and without a deadline.
+func maintenanceDeadline(i *Instance) float64 {
+	if i.Deadline.IsZero() || !isMaintenance(i) {
 		return math.Inf(1)
 	}
 	return Unix(i.Deadline)

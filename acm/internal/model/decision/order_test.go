@@ -57,7 +57,7 @@ func TestTheOrderOfABatchIsTheProtocols(t *testing.T) {
 		asked("b-0", ScaleOut, "edit", 0, 0),
 	}
 	flight := noFlight()
-	flight.add(step("a-4"), &InFlight{})
+	flight.addStep(step("a-4"), &InFlight{})
 	want[1].Down = true
 	property.Check(t, func(t *rapid.T) {
 		s := request(1, rapid.Permutation(want).Draw(t, "as requested")...)
@@ -107,7 +107,7 @@ func TestTheEstimatedCapCountsTheUnavailableAndTheInFlightOnce(t *testing.T) {
 			flight := noFlight()
 			for _, pod := range c.flight {
 				e := entryOf(step(pod), "", false)
-				flight.add(step(pod), &e)
+				flight.addStep(step(pod), &e)
 			}
 			s := request(1, waitingFor(c.pod))
 			s.Instances[0].Type = cmp.Or(c.kind, Deployment)

@@ -27,17 +27,17 @@ const (
 	StageRelease Stage = "release"
 )
 
-// Verdict is the answer to a question.
+// Verdict is the result of evaluating one step.
 type Verdict string
 
-// Verdicts: not now, ask again (defer); never in this form (deny); go (approve).
+// Verdicts. An approved step may run, a deferred step is evaluated again later, and a denied step may not run in this form.
 const (
 	Approve Verdict = "approve"
 	Defer   Verdict = "defer"
 	Deny    Verdict = "deny"
 )
 
-// Codes of the system that this side gives. They equal the dotted texts of proto acm.v1.ReasonCode.
+// Reason codes that the ACM itself gives. They equal the dotted texts of proto acm.v1.ReasonCode.
 const (
 	CodePolicyUndefined  = "policy.undefined"
 	CodePolicyConflict   = "policy.conflict"
@@ -64,8 +64,8 @@ const (
 	CodeRebuildWaiting     = "rebuild.waiting"
 )
 
-// Outcome is what a policy said to one question, before anything is made of it. The engine fills
-// it; Combine evaluates it. When Err is set the rest is ignored and the verdict is defer.
+// Outcome is the raw result of a policy for one input. The engine fills it in, and Combine turns it into a Judgement.
+// If Err is set, the other fields are ignored and the verdict is defer.
 type Outcome struct {
 	// Deny, Defer and Warn are the members of the policy's reason sets as decoded JSON: string, bool, nil,
 	// float64 or json.Number, []any, map[string]any. They may be malformed.
@@ -84,5 +84,5 @@ type SystemError struct {
 	Details map[string]any
 }
 
-// Error gives code and message.
+// Error returns the code and the message.
 func (e *SystemError) Error() string { return fmt.Sprintf("%s: %s", e.Code, e.Message) }

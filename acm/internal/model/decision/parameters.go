@@ -8,8 +8,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// Parameters checks what a policy gave for an approval: an object of texts whose keys can be
-// annotation names. Anything else is policy.malformed, and the approval does not stand.
+// Parameters validates the parameters that a policy gave for an approval.
+// They must be an object of strings whose keys can be annotation names. Anything else is policy.malformed, and voids the approval.
 func Parameters(value any) (map[string]string, *SystemError) {
 	if value == nil {
 		return nil, nil
@@ -36,5 +36,5 @@ func Parameters(value any) (map[string]string, *SystemError) {
 }
 
 func parameterError(what string, value any, fault string) *SystemError {
-	return &SystemError{Code: CodePolicyMalformed, Message: malformed(what, value, fault).Message}
+	return &SystemError{Code: CodePolicyMalformed, Message: malformedReason(what, value, fault).Message}
 }

@@ -17,7 +17,7 @@ type NeedStatus struct {
 	CalledAt float64 `json:"called_at,omitempty"`
 }
 
-// NewNeedStatus leaves out a zero calledAt.
+// NewNeedStatus converts the times to Unix seconds. It leaves out a zero calledAt.
 func NewNeedStatus(since, calledAt time.Time) NeedStatus {
 	if calledAt.IsZero() {
 		return NeedStatus{Since: Unix(since)}
@@ -45,90 +45,102 @@ func (i *Instance) CountsAsUp(p *facts.Pod) bool {
 	return false
 }
 
-// Preparing is a pod that was asked to prepare for going down, or whose preparation is not undone yet.
+// Preparing is a pod that has a need to meet before it goes down, or whose preparation is not undone yet.
 type Preparing struct{ Set, Pod, CapUnit string }
 
-// MaxPreparing is checks.preparation.max_pods; 0 without it.
+// MaxPreparing returns checks.preparation.max_pods, at most acmv1.MaxPreparing. It returns 0 if the option is not set.
 func (o *Options) MaxPreparing() int {
 	if o == nil {
 		return 0
 	}
 	check, _ := o.Checks["preparation"].(map[string]any)
-	most, _ := number(check["max_pods"])
-	return int(min(max(most, 0), acmv1.MaxPreparing))
+	maxPods, _ := asNumber(check["max_pods"])
+	return int(min(max(maxPods, 0), acmv1.MaxPreparing))
 }
 
-// PreparationCounts says whether the step's needs count against the caps. They do not for a pod that is added, or that serves
-// nobody: its needs may be what frees the cap.
+// PreparationCounts reports whether the step's needs count against the caps.
+// They do not for a pod that is added or does not serve, since meeting its needs may be what frees the cap.
 func (i *Instance) PreparationCounts() bool { return i.CapUnit != "" && !i.Down && !i.OutOfService }
 
-// Preparations counts the pods that prepare together with those that a Budget has taken.
+// Preparations counts the pods that prepare, together with those that already count against the caps.
 type Preparations struct {
-	budget Budget
+	caps   Budget
 	byUnit map[string]Preparing
 }
 
-// NewPreparations counts those of the request.
+// NewPreparations counts the pods that the request reports as preparing, and those whose instances have needs.
 func NewPreparations(s *State, b Budget) *Preparations {
-	p := &Preparations{budget: b, byUnit: map[string]Preparing{}}
+	p := &Preparations{caps: b, byUnit: map[string]Preparing{}}
 	for _, pod := range s.Preparing {
 		p.byUnit[pod.CapUnit] = pod
 	}
 	for n := range s.Instances {
 		if i := &s.Instances[n]; len(i.Needs) > 0 && i.PreparationCounts() {
-			p.add(i)
+			p.countAsPreparing(i)
 		}
 	}
 	return p
 }
 
-func (p *Preparations) add(i *Instance) { p.byUnit[i.CapUnit] = Preparing{i.Set, i.Pod, i.CapUnit} }
+func (p *Preparations) countAsPreparing(i *Instance) {
+	p.byUnit[i.CapUnit] = Preparing{i.Set, i.Pod, i.CapUnit}
+}
 
-// Admit counts the step, or says why it may not begin to prepare. A step that has begun goes on. maxPods, unless 0, takes the
-// place of the caps' limits.
+// Admit counts the step as preparing, or returns why it may not begin to prepare. A step that has begun is always admitted.
+// Unless maxPods is 0, it replaces the caps' limits.
 func (p *Preparations) Admit(i *Instance, maxPods int) (why string) {
 	if len(i.Needs) > 0 {
 		return ""
 	}
 	for _, set := range []string{i.Set, ""} {
-		r := p.budget[set]
+		r := p.caps[set]
 		if r == nil {
 			continue
 		}
-		limit, others, names := r.limit, maps.Clone(r.taken), []string{}
+		limit := r.limit
 		if maxPods > 0 {
 			limit = maxPods
 		}
+		others := maps.Clone(r.taken)
+		names := []string{}
 		for unit, pod := range p.byUnit {
 			if unit != i.CapUnit && (set == "" || pod.Set == set) {
-				others[unit], names = true, append(names, pod.Pod)
+				others[unit] = true
+				names = append(names, pod.Pod)
 			}
 		}
-		if delete(others, i.CapUnit); len(others) >= limit {
+		delete(others, i.CapUnit)
+		if len(others) >= limit {
 			return noRoomToPrepare(len(others), limit, names)
 		}
 	}
-	p.add(i)
+	p.countAsPreparing(i)
 	return ""
 }
 
+// noRoomToPrepare returns the message of cap.preparing.
 func noRoomToPrepare(others, limit int, names []string) string {
 	why := fmt.Sprintf("not asked to prepare yet: %d pods would prepare or be down, %d allowed", others+1, limit)
-	if slices.Sort(names); len(names) > 0 {
+	slices.Sort(names)
+	if len(names) > 0 {
 		why += "; preparing: " + strings.Join(names[:min(len(names), facts.MaxExamples)], ", ")
 	}
 	return why
 }
 
-// OnlyNeeds says whether every reason has a need, so that the step can go once it is prepared.
+// OnlyNeeds reports whether every reason has a need, so that the step can go once it is prepared.
 func (j Judgement) OnlyNeeds() bool {
 	return !slices.ContainsFunc(j.Reasons, func(r Reason) bool { return r.Need == nil })
 }
 
-// Withheld is the defer without its needs. The policy's reasons stay first.
+// Withheld returns the defer without its needs.
+// It adds cap.preparing after the policy's reasons, unless the ACM has already given cap.full.
 func (j Judgement) Withheld(why string) Judgement {
 	j.Needs = nil
-	if !slices.ContainsFunc(j.Reasons, func(r Reason) bool { return r.Code == CodeCapFull && !r.ByPolicy }) {
+	hasCapFull := slices.ContainsFunc(j.Reasons, func(r Reason) bool {
+		return r.Code == CodeCapFull && !r.ByPolicy
+	})
+	if !hasCapFull {
 		kept := j.Reasons[:min(len(j.Reasons), acmv1.MaxReasons-1)]
 		j.Reasons = append(slices.Clone(kept), Reason{Code: CodeCapPreparing, Message: why})
 	}

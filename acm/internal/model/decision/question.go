@@ -6,34 +6,33 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Question is the input document of one evaluation: one operation, pod and stage, with everything
-// already approved counted in. Times are Unix seconds with an optional fraction, durations seconds.
-// An unknown or inapplicable key is absent.
+// Question is the input document of one evaluation, which Rego reads as input.
+// It describes one stage of one Operation for one pod, and counts everything that is already approved as done.
+// Times are Unix seconds with an optional fraction, and durations are seconds. A key that is unknown or does not apply is absent.
 type Question struct {
 	Now         float64     `json:"now"`
 	Operation   Operation   `json:"operation"`
 	Application Application `json:"application"`
-	// Options are the thresholds in force for this question.
+	// Options are the thresholds in force for this step.
 	Options *Options `json:"options"`
 	Target  Target   `json:"target"`
 	Totals  Totals   `json:"totals"`
-	// Election is the fact's copy; nil when unknown.
+	// Election is the same as data.facts.election. It is nil when unknown.
 	Election *facts.Election `json:"election,omitempty"`
-	// InFlight is keyed by pod and never holds the pod asked about. Entries are shared between the
-	// questions of a batch, so a pointer identifies its content.
+	// InFlight is keyed by pod, and never has the target. The inputs of one batch share entries, so a pointer identifies its content.
 	InFlight map[string]*InFlight `json:"in_flight"`
 	History  *History             `json:"history"`
 	Disabled map[string]*Disabled `json:"disabled"`
 }
 
-// Options are a bundle's checks with their thresholds, merged for one (set, type, stage, ...).
-// Compiled is the evaluator's own form of the same, opaque to everybody else. Never changed once made.
+// Options are a bundle's checks with their thresholds, merged for one OptionsKey.
+// Compiled is the same in the engine's own form, which no other package reads. Options never change after they are created.
 type Options struct {
 	Checks   map[string]any
 	Compiled any
 }
 
-// MarshalJSON writes the checks alone; no options are an empty object.
+// MarshalJSON writes only the checks. Nil options become an empty object.
 func (o *Options) MarshalJSON() ([]byte, error) {
 	if o == nil || o.Checks == nil {
 		return []byte("{}"), nil
@@ -44,12 +43,12 @@ func (o *Options) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON reads the checks.
 func (o *Options) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &o.Checks) }
 
-// OptionsKey selects the overrides that apply to a question.
+// OptionsKey selects the bundle's overrides that apply to a step.
 type OptionsKey struct {
 	Application, Namespace, Set, Type, Stage, Pod, Cause string
 }
 
-// OptionsKey is what the question's thresholds depend on.
+// OptionsKey returns the fields of the input on which its thresholds depend.
 func (q *Question) OptionsKey() OptionsKey {
 	op := &q.Operation
 	return OptionsKey{
@@ -82,24 +81,24 @@ type Operation struct {
 	ImagesFrom map[string]string `json:"images_from,omitempty"`
 	ImagesTo   map[string]string `json:"images_to,omitempty"`
 	Rollback   bool              `json:"rollback"`
-	// Needs are what the step was asked to prepare, by action.
+	// Needs are the preparations that have been requested for the step, by action.
 	Needs map[string]NeedStatus `json:"needs,omitempty"`
-	// MakesRoom: this scale-in frees the quota that keeps another pod down.
+	// MakesRoom is true if this scale-in frees the quota that keeps another pod down.
 	MakesRoom bool `json:"makes_room,omitempty"`
 	// KubernetesWouldWait is true if Kubernetes alone would not update this pod, which is not Ready.
 	KubernetesWouldWait bool `json:"kubernetes_would_wait,omitempty"`
-	// OutOfService: an earlier stage took the pod out of service.
+	// OutOfService is true if an earlier stage took the pod out of service.
 	OutOfService bool `json:"out_of_service"`
 	// Counterpart is the pod on the other side of a swap.
 	Counterpart string `json:"counterpart,omitempty"`
-	// OldClaims are claims from an earlier life of the index that the pod would use.
+	// OldClaims are PVCs that an earlier pod of the index left behind, and that this pod would use.
 	OldClaims []ClaimAge `json:"old_claims,omitempty"`
-	// CanariesDoneAt is nil while not every canary has been available.
+	// CanariesDoneAt is nil until every canary has been available.
 	CanariesDoneAt *float64 `json:"canaries_done_at,omitempty"`
 	Progress       Progress `json:"progress"`
 }
 
-// ClaimAge is a claim and how long ago it was made.
+// ClaimAge is a PVC's name and age.
 type ClaimAge struct {
 	Name       string  `json:"name"`
 	AgeSeconds float64 `json:"age_seconds"`
@@ -120,7 +119,7 @@ type Application struct {
 	Namespace     string `json:"namespace"`
 	Policy        string `json:"policy"`
 	Bootstrapping bool   `json:"bootstrapping"`
-	// RunsActions: a need with by_acm will be met.
+	// RunsActions is true if the operator has the ACM run the action of a need with by_acm.
 	RunsActions bool `json:"runs_actions,omitempty"`
 	// MaxUnavailable is the operator's cap for the whole application.
 	MaxUnavailable int                `json:"max_unavailable,omitempty"`
@@ -134,7 +133,7 @@ type SetRef struct {
 	Revision       string `json:"revision,omitempty"`
 }
 
-// Target is input.target: the pod asked about and what the step does to everybody around it.
+// Target is input.target: the step's pod, and the step's effect on the other pods.
 type Target struct {
 	Pod    string `json:"pod"`
 	Exists bool   `json:"exists"`
@@ -167,7 +166,7 @@ type Target struct {
 	Peers    Names                   `json:"peers"`
 }
 
-// Membership is the target's place in one group; "others" never include the target.
+// Membership describes one group that the target is in. The counts of others never include the target.
 type Membership struct {
 	Name            string   `json:"name"`
 	Size            int      `json:"size"`
@@ -177,14 +176,14 @@ type Membership struct {
 	OtherGroups     []string `json:"other_groups"`
 }
 
-// Quorum counts voters: Up are healthy, known and not going down; Needed is floor(Voters/2)+1.
+// Quorum counts voters. Up are known to be healthy and are not going down. Needed is floor(Voters/2)+1.
 type Quorum struct {
 	Voters int `json:"voters"`
 	Up     int `json:"up"`
 	Needed int `json:"needed"`
 }
 
-// TargetQuorum adds the step's effect. UpSeen ignores promises.
+// TargetQuorum adds the step's effect. UpSeen counts the voters that the facts show as up, whatever is in flight.
 type TargetQuorum struct {
 	Quorum
 	UpSeen      int `json:"up_seen"`
@@ -207,15 +206,16 @@ type TargetLeaders struct {
 	UpAfter int `json:"up_after"`
 }
 
-// TargetZones is where the other pods of the target's set are, of those that should exist: in Left zones, and Unplaced
-// of them in none that is known. Last says whether the target's zone has none of them; nil when its zone is unknown.
+// TargetZones describes the other wanted pods of the target's set.
+// Left is the number of their zones, and Unplaced the number of pods without a known zone.
+// Last is true if none of them is in the target's zone, and nil if that zone is unknown.
 type TargetZones struct {
 	Left     int   `json:"left"`
 	Unplaced int   `json:"unplaced"`
 	Last     *bool `json:"last,omitempty"`
 }
 
-// TargetShards is what the target holds and leads, and what the step would do to it.
+// TargetShards counts the shards that the target has a copy of or leads, and the step's effect on them.
 type TargetShards struct {
 	Count         int         `json:"count"`
 	Leading       int         `json:"leading"`
@@ -242,7 +242,7 @@ type ShardExample struct {
 	Replicas  int    `json:"replicas"`
 }
 
-// Others are the other members that lag or are unhealthy, and those not known.
+// Others lists the other members that are behind or unhealthy, and those for which that is unknown.
 type Others struct {
 	Lagging Names `json:"lagging"`
 	Unknown Names `json:"unknown"`
@@ -254,7 +254,7 @@ type Names struct {
 	Examples []string `json:"examples"`
 }
 
-// Totals is input.totals: the whole application, promises counted.
+// Totals is input.totals. It describes the whole application, with the steps in flight counted as done.
 type Totals struct {
 	Pods       int      `json:"pods"`
 	Down       Names    `json:"down"`
@@ -294,7 +294,7 @@ type History struct {
 	Approved []float64 `json:"approved"`
 }
 
-// Disabled switches a check or a reason code off until a time, or, when that is 0, for as long as Why holds.
+// Disabled switches a check or a reason code off until a time. If Until is 0, it applies for as long as Why is true.
 type Disabled struct {
 	Until float64 `json:"until"`
 	By    string  `json:"by"`

@@ -17,16 +17,17 @@ const (
 	rejoinsUnlessVoter = "unless_voter"
 )
 
-// withoutFailover are the collectors of plain replication. They tell so even if a Policy has turned the check primary off.
+// withoutFailover are the collectors of plain replication.
+// Their use shows that nothing fails over, even if a Policy has turned the check primary off.
 var withoutFailover = []string{"mysql-replication", "postgresql", "redis-replication"}
 
-// RebuildRefusal returns why the member is not rebuilt however long it waits, or nil. No rule or override lifts it.
+// RebuildRefusal returns why the member may not be rebuilt at all, or nil. Waiting does not help, and no rule or override lifts it.
 func (q *Question) RebuildRefusal(s *facts.Snapshot) *SystemError {
 	op := &q.Operation
 	if op.Cause != CauseRebuild || !op.Leaves {
 		return nil
 	}
-	rejoins := q.option("guard", "rejoins_empty")
+	rejoins := q.checkOption("guard", "rejoins_empty")
 	switch {
 	case q.Target.IsLeader && q.hasNoFailover(s):
 		return &SystemError{Code: CodeRebuildRefused, Message: fmt.Sprintf(
@@ -41,13 +42,15 @@ func (q *Question) RebuildRefusal(s *facts.Snapshot) *SystemError {
 	return nil
 }
 
+// hasNoFailover reports whether the application uses plain replication, in which no replica takes over by itself.
 func (q *Question) hasNoFailover(s *facts.Snapshot) bool {
 	isUsed := func(collector string) bool { return s.Collectors()[collector] != nil }
-	return q.option("primary", "collector") != nil || slices.ContainsFunc(withoutFailover, isUsed)
+	return q.checkOption("primary", "collector") != nil || slices.ContainsFunc(withoutFailover, isUsed)
 }
 
-// RebuildDelay returns why a stage of a rebuild has to wait, or nil. No rule or override lifts it. unknown are the collectors whose
-// facts the snapshot lacks: other steps of a pod that is down go on without them.
+// RebuildDelay returns why a stage of a rebuild has to wait, or nil. No rule or override lifts it.
+// unknown lists the collectors whose facts the snapshot lacks.
+// Other steps of a pod that is down go on without those facts, but a rebuild waits.
 func (q *Question) RebuildDelay(s *facts.Snapshot, unknown []string) *SystemError {
 	if q.Operation.Cause != CauseRebuild {
 		return nil
@@ -67,8 +70,8 @@ func (q *Question) RebuildDelay(s *facts.Snapshot, unknown []string) *SystemErro
 	return &SystemError{Code: CodeRebuildWaiting, Message: why}
 }
 
-// whyOthersCannotCopy is empty if all other members are known to have the data. Without facts about members, their pods count,
-// which the operator checks.
+// whyOthersCannotCopy returns why the other members may be unable to restore the data, or "" if all are known to have it.
+// If no collector reports members, it returns "": the operator then checks their pods.
 func (q *Question) whyOthersCannotCopy(s *facts.Snapshot, unknown []string) string {
 	others := q.Target.Others
 	switch {
@@ -89,11 +92,11 @@ func (q *Question) whyOthersCannotCopy(s *facts.Snapshot, unknown []string) stri
 	return "no other member is known to have the data"
 }
 
-// whyDataIsNeeded is empty if the application can do without what the member has.
+// whyDataIsNeeded returns why the member's data must not be deleted yet, or "" if the application can do without it.
 func (q *Question) whyDataIsNeeded(s *facts.Snapshot) string {
 	pod, member := q.Operation.Pod, q.Target.Member
 	// Replicas of Redis copy a primary that returns empty before anything fails over.
-	followsEmptyPrimary := q.hasNoFailover(s) || q.option("guard", "data") == "in_memory"
+	followsEmptyPrimary := q.hasNoFailover(s) || q.checkOption("guard", "data") == "in_memory"
 	leads := q.Target.IsLeader || (q.Target.Shards != nil && q.Target.Shards.Leading > 0)
 	hasLeader := (q.Election != nil && q.Election.Leader != "") || (q.Election == nil && q.Totals.Leaderless != nil)
 	switch {
@@ -103,13 +106,13 @@ func (q *Question) whyDataIsNeeded(s *facts.Snapshot) string {
 		return "no primary is up, so " + pod + " may have data that no other member has"
 	case q.Totals.Leaderless != nil && q.Totals.Leaderless.Count > 0:
 		return fmt.Sprintf("shards have no leader that is up, and %s may have their only data: %s", pod, strings.Join(q.Totals.Leaderless.Examples, ", "))
-	case q.option("guard", "rejoins_empty") == rejoinsUnlessVoter && (member == nil || member.Voter == nil):
+	case q.checkOption("guard", "rejoins_empty") == rejoinsUnlessVoter && (member == nil || member.Voter == nil):
 		return "not known whether " + pod + " votes"
 	}
 	return ""
 }
 
-// whyNotCaughtUp is empty if the rebuilt member is known to have all data again.
+// whyNotCaughtUp returns why the rebuilt member may still lack data, or "" if it is known to have all of it again.
 func (q *Question) whyNotCaughtUp(s *facts.Snapshot) string {
 	pod, member, shards := q.Operation.Pod, q.Target.Member, q.Target.Shards
 	switch {

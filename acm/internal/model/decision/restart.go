@@ -2,89 +2,104 @@ package decision
 
 import "slices"
 
-// restartCheck lists what does not count where waiting cannot make a restart safer. policies/testing/restart_test.rego has the same rules.
+// restartCheck names the check whose options list the reasons to ignore when waiting cannot make a restart safer.
+// policies/testing/restart_test.rego has the same rules as this file.
 const restartCheck = "restart"
 
-// silentPrimaryFor is how many seconds a primary that nothing replaces gets to answer again.
-const silentPrimaryFor = 60
+// silentPrimaryWaitSeconds is how long to wait for an unresponsive primary that no replica takes over from.
+const silentPrimaryWaitSeconds = 60
 
-// restartExcuse names the list of checks.restart that applies to the step; empty if none does.
-func (q *Question) restartExcuse() (list, why string) {
+// restartIgnoreList returns the option of checks.restart that lists the reasons to ignore for this step, and why it applies.
+// Both are empty if none applies.
+func (q *Question) restartIgnoreList() (list, why string) {
 	switch {
-	case !q.restarts():
+	case !q.isCheckedRestart():
 	case q.OnlyPodMayGo():
 		return "only_pod_ignores", "this is the only pod"
-	case q.silent():
+	case q.isSilentAndDispensable():
 		return "silent_ignores", "its member does not answer, and the others do without it"
-	case q.option(restartCheck, "outage") == "unavoidable" && q.cannotImprove():
+	case q.checkOption(restartCheck, "outage") == "unavoidable" && q.cannotImprove():
 		return "final", "the team has accepted the outage"
 	}
 	return "", ""
 }
 
-func (q *Question) restarts() bool {
+// isCheckedRestart reports whether the step takes a pod down for a deployment or a disruption, and the check restart is on.
+func (q *Question) isCheckedRestart() bool {
 	op := &q.Operation
-	return q.has(restartCheck) && op.TakesDown && (op.Type == Deployment || op.Type == Disruption)
+	return q.hasCheck(restartCheck) && op.TakesDown && (op.Type == Deployment || op.Type == Disruption)
 }
 
-// OnlyPodMayGo says whether the step restarts the application's only pod, and the policy accepts that outage. A pod with peers
+// OnlyPodMayGo reports whether the step restarts the application's only pod, and the policy accepts that outage. A pod with peers
 // outside the application is not the only one.
 func (q *Question) OnlyPodMayGo() bool {
-	if !q.restarts() || q.Totals.Pods != 1 || q.option(restartCheck, "outage") == "never" || q.option("quorum", "single_member") == "deny" {
+	if !q.isCheckedRestart() || q.Totals.Pods != 1 {
+		return false
+	}
+	forbidsOutage := q.checkOption(restartCheck, "outage") == "never" || q.checkOption("quorum", "single_member") == "deny"
+	if forbidsOutage {
 		return false
 	}
 	wanted := 0
 	for _, set := range q.Application.Sets {
 		wanted += set.Replicas
 	}
+	if wanted != 1 || q.voterCount() > 1 {
+		return false
+	}
 	t := &q.Target
-	return wanted == 1 && q.voters() <= 1 && (t.Leaders == nil || t.Leaders.Expected <= t.Shards.Count) && q.othersWell()
+	hasEveryShard := t.Leaders == nil || t.Leaders.Expected <= t.Shards.Count
+	return hasEveryShard && q.othersHealthy()
 }
 
-// silent says whether the pod is Ready, nothing is known of its member, and no other member needs it.
+// isSilentAndDispensable reports whether the pod is Ready, its member's health is unknown, and no other member needs it.
 // A primary that answers with an error does not hang, so it is not restarted ahead of its replicas.
-func (q *Question) silent() bool {
+func (q *Question) isSilentAndDispensable() bool {
 	t, e := &q.Target, q.Election
-	if !q.atRest(1) || t.Member == nil || t.Member.Healthy != nil {
+	if !q.isIdle(1) || t.Member == nil || t.Member.Healthy != nil {
 		return false
 	}
 	if e != nil && e.Leader == "" {
-		return q.has("primary") && t.Member.Error == "" && q.Now >= e.Since+silentPrimaryFor
+		return q.hasCheck("primary") && t.Member.Error == "" && q.Now >= e.Since+silentPrimaryWaitSeconds
 	}
-	spare, _ := number(q.option("quorum", "spare"))
-	majority := !q.has("quorum") || t.Quorum != nil && t.Quorum.UpAfter >= t.Quorum.Needed+int(spare)
-	return q.Totals.Pods > 1 && q.othersWell() && !t.IsLeader && majority
+	spare, _ := asNumber(q.checkOption("quorum", "spare"))
+	keepsQuorum := t.Quorum != nil && t.Quorum.UpAfter >= t.Quorum.Needed+int(spare)
+	quorumAllows := !q.hasCheck("quorum") || keepsQuorum
+	return q.Totals.Pods > 1 && q.othersHealthy() && !t.IsLeader && quorumAllows
 }
 
-// cannotImprove says whether the application is as well as it can be, and too small to spare a member. A larger one may only seem
-// well: a queue can be catching up on a healthy node.
+// cannotImprove reports whether the application is fully healthy, and too small to spare a member.
+// A larger one may only seem healthy: a queue can be catching up on a healthy node.
 func (q *Question) cannotImprove() bool {
-	return q.atRest(0) && q.othersWell() && (q.Totals.Pods <= 2 || q.voters() == 1 || q.voters() == 2)
+	tooSmall := q.Totals.Pods <= 2 || q.voterCount() == 1 || q.voterCount() == 2
+	return tooSmall && q.isIdle(0) && q.othersHealthy()
 }
 
-// atRest says whether all pods are up, nothing is under way, and at most so many members are unhealthy or unknown.
-func (q *Question) atRest(unwell int) bool {
-	return q.Target.GoesDown && q.Totals.Down.Count+len(q.InFlight) == 0 && q.Totals.Unexpected.Count <= unwell
+// isIdle reports whether all pods are up, no other step is in flight, and at most maxUnhealthy members are unhealthy or unknown.
+func (q *Question) isIdle(maxUnhealthy int) bool {
+	return q.Target.GoesDown && q.Totals.Down.Count+len(q.InFlight) == 0 && q.Totals.Unexpected.Count <= maxUnhealthy
 }
 
-func (q *Question) othersWell() bool {
+// othersHealthy reports whether no other member is unhealthy, behind or unknown.
+func (q *Question) othersHealthy() bool {
 	o := q.Target.Others
 	return o == nil || o.Lagging.Count+o.Unknown.Count == 0
 }
 
-func (q *Question) voters() int {
+// voterCount returns the number of voters, or 0 if it is unknown.
+func (q *Question) voterCount() int {
 	if q.Target.Quorum == nil {
 		return 0
 	}
 	return q.Target.Quorum.Voters
 }
 
-// MarkFinal marks the reasons that no waiting will end.
+// MarkFinal sets Final on the reasons that checks.restart.final lists, if waiting cannot make the restart safer.
 func (q *Question) MarkFinal(reasons []Reason) {
-	if len(reasons) == 0 || !q.restarts() || !q.cannotImprove() {
+	if len(reasons) == 0 || !q.isCheckedRestart() || !q.cannotImprove() {
 		return
 	}
-	final, _ := q.option(restartCheck, "final").([]any)
+	final, _ := q.checkOption(restartCheck, "final").([]any)
 	for i := range reasons {
 		reasons[i].Final = reasons[i].Final || slices.Contains(final, any(reasons[i].Code))
 	}

@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// ExpiryMargin is added to the life of an approval, for an act that was sent at its very end.
+// ExpiryMargin is added to an approval's validity, to cover a call that the operator sent just before it expired.
 const ExpiryMargin = 5 * time.Second
 
 // Session is one leadership term of an operator.
 type Session struct {
 	ID string
-	// ExclusiveFor is for how long no other leader can have been given an approval that it may still act on.
+	// ExclusiveFor is how long this leader has been the only one that could receive an approval and act on it.
 	ExclusiveFor time.Duration
 }
 
-// TooNew says why this leader may only add pods for now; nil when it may do everything.
+// TooNew returns session.new while this leader may only add pods, and nil once it may do everything.
 //
-// A request lists what its own leader holds. What the previous leader holds is in no request, so it has to run out first,
-// unless the operator knows that the previous leader can no longer use it.
-// This one rule is why an ACM needs no memory.
+// A request lists only the approvals of its own leader.
+// Those of the previous leader are in no request, so they have to expire first, unless the operator knows that the previous leader can no
+// longer use them. Because of this rule, an ACM need not store any state.
 func (s Session) TooNew(expiresAfter time.Duration) *SystemError {
 	enough := expiresAfter + ExpiryMargin
 	if s.ExclusiveFor >= enough {

@@ -8,47 +8,47 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// shardLimit is above how many shards the target's memberships are reduced to the two extremes.
+// A target with more than maxListedShards shards gets two selections of shardsPerExtreme in its input; see worstShards.
 const (
-	shardLimit   = 20
-	shardExtreme = 10
+	maxListedShards  = 20
+	shardsPerExtreme = 10
 )
 
-// shardView is what one snapshot's shards mean before any promise.
+// shardView sums up the shards of one snapshot, without the steps in flight.
 type shardView struct {
 	*facts.Placement
 	snapshot *facts.Snapshot
-	// unseen have a shard, and no Pod and no Missing entry.
-	unseen []string
-	// expected should have a leader; up have one that is available as seen.
+	// unknownPods are named by a shard, but have neither a Pod nor a Missing entry.
+	unknownPods []string
+	// expected counts the shards that should have a leader, and up those whose leader is available.
 	expected, up int
 	leaderless   []string
-	// lost are the pods with a replica that are unavailable as seen, or not seen at all.
-	lost []string
+	// downWithCopy are the pods that have a copy of a shard, and are unavailable or unknown.
+	downWithCopy []string
 }
 
-// newShardView looks only at pods that are not available. Previous may be nil.
+// newShardView counts the shards without an available leader. It visits only the pods that are not available. previous may be nil.
 func newShardView(s *facts.Snapshot, previous *shardView) *shardView {
 	v := &shardView{Placement: s.Placement(), snapshot: s, expected: s.Shards().Len()}
 	if v.Placement == nil {
 		v.Placement = &facts.Placement{}
 	}
 	if previous != nil && previous.Placement == v.Placement && previous.snapshot.Names() == s.Names() {
-		v.unseen = previous.unseen
+		v.unknownPods = previous.unknownPods
 	} else {
-		v.unseen = unseen(s, v.Placement)
+		v.unknownPods = podsKnownOnlyFromShards(s, v.Placement)
 	}
 	v.leaderless = slices.Clone(v.Headless())
 	count := func(pod string) {
 		v.leaderless = append(v.leaderless, v.Leads(pod)...)
 		if len(v.Holds(pod)) > 0 {
-			v.lost = append(v.lost, pod)
+			v.downWithCopy = append(v.downWithCopy, pod)
 		}
 	}
 	for pod := range s.Down().All() {
 		count(pod)
 	}
-	for _, pod := range v.unseen {
+	for _, pod := range v.unknownPods {
 		count(pod)
 	}
 	slices.Sort(v.leaderless)
@@ -56,7 +56,8 @@ func newShardView(s *facts.Snapshot, previous *shardView) *shardView {
 	return v
 }
 
-func unseen(s *facts.Snapshot, p *facts.Placement) []string {
+// podsKnownOnlyFromShards returns the pods that a shard names and the snapshot lacks, sorted.
+func podsKnownOnlyFromShards(s *facts.Snapshot, p *facts.Placement) []string {
 	var names []string
 	for pod := range p.Pods() {
 		if s.Pods().Get(pod) == nil {
@@ -67,7 +68,7 @@ func unseen(s *facts.Snapshot, p *facts.Placement) []string {
 	return slices.Compact(names)
 }
 
-// ledBy lists the shards that an available pod leads, sorted.
+// ledBy returns the shards that the pod leads, sorted, or nil unless the pod is available.
 func (v *shardView) ledBy(pod string) []string {
 	if p := v.snapshot.Pods().Get(pod); p != nil && p.Available {
 		return v.Leads(pod)
@@ -75,7 +76,7 @@ func (v *shardView) ledBy(pod string) []string {
 	return nil
 }
 
-// ledByDown lists the shards that a pod would lead if it were available.
+// ledByDown returns the shards that the pod leads, or nil unless the pod exists and is unavailable.
 func (v *shardView) ledByDown(pod string) []string {
 	if p := v.snapshot.Pods().Get(pod); p != nil && !p.Available && !p.Missing() {
 		return v.Leads(pod)
@@ -83,37 +84,40 @@ func (v *shardView) ledByDown(pod string) []string {
 	return nil
 }
 
-// holds says whether a pod is available as seen and not going down.
-func (d *derivation) holds(pod string) bool {
+// staysUp reports whether a pod counts as up, and no step in flight takes it down.
+func (d *derivation) staysUp(pod string) bool {
 	p := d.snapshot.Pods().Get(pod)
-	return p != nil && d.up(pod, p) && !d.goingDown(pod)
+	return p != nil && d.countsAsUp(pod, p) && !d.goingDown(pod)
 }
 
-// joins says whether a pod is just joining, so that it counts nowhere.
-func (d *derivation) joins(pod string) bool {
+// isJoining reports whether a step in flight adds the pod. Such a pod is left out of all counts.
+func (d *derivation) isJoining(pod string) bool {
 	_, found := slices.BinarySearch(d.joining, pod)
 	return found
 }
 
-// leaderless are the shards without a leader that is available and not going down, sorted.
-func (d *derivation) leaderless() []string {
-	v := d.View.shards()
+// leaderlessShards returns the shards without a leader that is available and not going down, sorted.
+func (d *derivation) leaderlessShards() []string {
+	v := d.View.countedShards()
 	ids := slices.Clone(v.leaderless)
 	if d.outOfService {
 		ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(v.ledByDown(d.step.Pod), id) })
 	}
-	for _, pod := range d.gone {
+	for _, pod := range d.takenDown {
 		ids = append(ids, v.ledBy(pod)...)
 	}
 	slices.Sort(ids)
 	return ids
 }
 
-func (d *derivation) shards() (*TargetLeaders, *TargetShards) {
-	v := d.View.shards()
+// targetLeadersAndShards returns input.target.leaders and input.target.shards.
+func (d *derivation) targetLeadersAndShards() (*TargetLeaders, *TargetShards) {
+	v := d.View.countedShards()
 	l := &TargetLeaders{}
-	l.Expected, l.Up, l.Needed = v.expected, v.up, quorumNeeded(v.expected)
-	for _, pod := range d.gone {
+	l.Expected = v.expected
+	l.Up = v.up
+	l.Needed = quorumNeeded(v.expected)
+	for _, pod := range d.takenDown {
 		l.Up -= len(v.ledBy(pod))
 	}
 	led := len(v.ledBy(d.step.Pod))
@@ -128,23 +132,26 @@ func (d *derivation) shards() (*TargetLeaders, *TargetShards) {
 	return l, d.targetShards(v)
 }
 
+// targetShards returns the step's effect on each shard that the target has a copy of.
 func (d *derivation) targetShards(v *shardView) *TargetShards {
 	pod := d.step.Pod
 	ids := v.Holds(pod)
 	t := &TargetShards{Count: len(ids)}
-	t.Behind.Examples, t.BelowMin.Examples, t.LastCopy.Examples = []ShardExample{}, []ShardExample{}, []ShardExample{}
-	t.OthersBehind.Examples, t.Unsatisfiable.Examples = []ShardExample{}, []ShardExample{}
+	for _, effect := range [...]*ShardEffect{&t.Behind, &t.BelowMin, &t.LastCopy, &t.OthersBehind, &t.Unsatisfiable} {
+		effect.Examples = []ShardExample{} // an empty list is not null in JSON
+	}
 	peers := map[string]bool{}
 	for _, id := range ids {
 		shard := d.snapshot.Shards().Get(id)
-		here := slices.Contains(shard.InSync, pod)
+		inSync := slices.Contains(shard.InSync, pod)
 		ex := ShardExample{Shard: id, InSync: len(shard.InSync), MinInSync: shard.MinInSync, After: d.inSyncAfter(shard), Replicas: len(shard.Replicas)}
-		below := here && ex.After > 0 && ex.After < shard.MinInSync
-		t.Behind.add(!here, ex)
-		t.Unsatisfiable.add(ex.Replicas < ex.MinInSync || below && ex.Replicas == ex.MinInSync, ex)
-		t.BelowMin.add(below && ex.Replicas > ex.MinInSync, ex)
-		t.LastCopy.add(here && ex.After == 0 && ex.Replicas > 1, ex)
-		t.OthersBehind.add(here && slices.ContainsFunc(shard.Replicas, func(r string) bool { return r != pod && !slices.Contains(shard.InSync, r) }), ex)
+		fallsBelowMin := inSync && ex.After > 0 && ex.After < shard.MinInSync
+		tooFewReplicas := ex.Replicas < ex.MinInSync || (fallsBelowMin && ex.Replicas == ex.MinInSync)
+		t.Behind.countIf(!inSync, ex)
+		t.Unsatisfiable.countIf(tooFewReplicas, ex)
+		t.BelowMin.countIf(fallsBelowMin && ex.Replicas > ex.MinInSync, ex)
+		t.LastCopy.countIf(inSync && ex.After == 0 && ex.Replicas > 1, ex)
+		t.OthersBehind.countIf(inSync && otherCopyIsBehind(shard, pod), ex)
 		if shard.Leader == pod {
 			t.Leading++
 			for _, replica := range shard.Replicas {
@@ -158,7 +165,15 @@ func (d *derivation) targetShards(v *shardView) *TargetShards {
 	return t
 }
 
-func (e *ShardEffect) add(concerned bool, example ShardExample) {
+// otherCopyIsBehind reports whether a replica of the shard on another pod is not in sync.
+func otherCopyIsBehind(shard *facts.Shard, pod string) bool {
+	return slices.ContainsFunc(shard.Replicas, func(replica string) bool {
+		return replica != pod && !slices.Contains(shard.InSync, replica)
+	})
+}
+
+// countIf counts the shard if it is concerned, and keeps the first ones as examples.
+func (e *ShardEffect) countIf(concerned bool, example ShardExample) {
 	if !concerned {
 		return
 	}
@@ -168,53 +183,52 @@ func (e *ShardEffect) add(concerned bool, example ShardExample) {
 	}
 }
 
-// inSyncAfter counts the copies that are in sync without this pod (unless the step adds it), those
-// that are down and those in flight.
+// inSyncAfter counts the shard's in-sync copies on pods that stay up. The target counts only if the step adds it.
 func (d *derivation) inSyncAfter(shard *facts.Shard) int {
 	n := 0
 	for _, pod := range shard.InSync {
-		if d.holds(pod) && (pod != d.step.Pod || d.step.Joins()) {
+		if d.staysUp(pod) && (pod != d.step.Pod || d.step.Joins()) {
 			n++
 		}
 	}
 	return n
 }
 
-// shardMemberships are the shards of which the target has a replica: all, or above shardLimit those
-// with the most others down and those with the fewest left.
+// shardMemberships returns a Membership for each shard that the target has a copy of.
+// Above maxListedShards, it returns only the worst ones.
 func (d *derivation) shardMemberships() []Membership {
-	v := d.View.shards()
+	v := d.View.countedShards()
 	disturbed := d.disturbedShards(v)
 	all := make([]Membership, 0, len(v.Holds(d.step.Pod)))
 	for _, id := range v.Holds(d.step.Pod) {
 		m := Membership{Name: id}
 		var down []string
 		for _, pod := range d.snapshot.Shards().Get(id).Replicas {
-			if d.joins(pod) {
+			if d.isJoining(pod) {
 				continue
 			}
 			m.Size++
-			if pod != d.step.Pod && !d.holds(pod) {
+			if pod != d.step.Pod && !d.staysUp(pod) {
 				down = append(down, pod)
 			}
 		}
 		slices.Sort(down)
 		m.OthersDown, m.Others = len(down), facts.Examples(down)
-		rest := without(slices.Clone(disturbed), id)
-		m.OtherGroupsDown, m.OtherGroups = len(rest), facts.Examples(rest)
+		otherShards := removeSorted(slices.Clone(disturbed), id)
+		m.OtherGroupsDown, m.OtherGroups = len(otherShards), facts.Examples(otherShards)
 		all = append(all, m)
 	}
-	if len(all) <= shardLimit {
+	if len(all) <= maxListedShards {
 		return all
 	}
-	return extremes(all)
+	return worstShards(all)
 }
 
-// disturbedShards are the shards with another pod down, sorted.
+// disturbedShards returns the shards with a copy on another pod that is down or going down, sorted.
 func (d *derivation) disturbedShards(v *shardView) []string {
 	set := map[string]bool{}
-	for _, pod := range slices.Concat(v.lost, d.gone) {
-		if pod == d.step.Pod || d.joins(pod) {
+	for _, pod := range slices.Concat(v.downWithCopy, d.takenDown) {
+		if pod == d.step.Pod || d.isJoining(pod) {
 			continue
 		}
 		for _, id := range v.Holds(pod) {
@@ -224,15 +238,16 @@ func (d *derivation) disturbedShards(v *shardView) []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-func extremes(all []Membership) []Membership {
+// worstShards returns the shards with the most other copies down, and those with the fewest copies left, sorted by name.
+func worstShards(all []Membership) []Membership {
 	pick := map[string]Membership{}
-	by := func(order func(a, b Membership) int) {
+	pickFirstBy := func(order func(a, b Membership) int) {
 		slices.SortFunc(all, func(a, b Membership) int { return cmp.Or(order(a, b), cmp.Compare(a.Name, b.Name)) })
-		for _, m := range all[:shardExtreme] {
+		for _, m := range all[:shardsPerExtreme] {
 			pick[m.Name] = m
 		}
 	}
-	by(func(a, b Membership) int { return cmp.Compare(b.OthersDown, a.OthersDown) })
-	by(func(a, b Membership) int { return cmp.Compare(a.Size-a.OthersDown, b.Size-b.OthersDown) })
+	pickFirstBy(func(a, b Membership) int { return cmp.Compare(b.OthersDown, a.OthersDown) })
+	pickFirstBy(func(a, b Membership) int { return cmp.Compare(a.Size-a.OthersDown, b.Size-b.OthersDown) })
 	return slices.SortedFunc(maps.Values(pick), func(a, b Membership) int { return cmp.Compare(a.Name, b.Name) })
 }

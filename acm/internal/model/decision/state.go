@@ -26,12 +26,12 @@ type State struct {
 	// Caps are empty, and History is nil, when the operator sends none.
 	Caps    []Cap
 	History *History
-	// Backlog and OmittedPods tell of the pods that a request leaves out. The number changes when one of them is replaced.
+	// Backlog lists the pods that the request leaves out. OmittedPods is a number that changes when one of them is replaced.
 	Backlog     []Backlog
 	OmittedPods uint64
-	// Preparing also has pods that are not asked about.
+	// Preparing also has pods without an instance in the request.
 	Preparing []Preparing
-	// RunsActions: the operator asks for the ACM's own actions.
+	// RunsActions is true if the operator has the ACM run its own actions.
 	RunsActions bool
 }
 
@@ -45,9 +45,9 @@ type Set struct {
 	EverAvailable  []facts.Range
 	MaxUnavailable int
 	Revision       string
-	// CanariesDoneAt is the zero time while not every canary has been available.
+	// CanariesDoneAt is the zero time until every canary has been available.
 	CanariesDoneAt time.Time
-	// UnseenSince is since when no member of the application has been seen; zero while one is.
+	// UnseenSince is when the ACM stopped seeing any member of the application. It is zero while the ACM sees one.
 	UnseenSince time.Time
 	// DataAtRisk are the pods whose members reported a failing disk, or no persistence, when they were last seen.
 	DataAtRisk []string
@@ -60,10 +60,10 @@ type Summary struct {
 	Progress Progress
 }
 
-// InstanceState is where one pod of an Operation stands.
+// InstanceState is the state of one pod's part of an Operation.
 type InstanceState string
 
-// Instance states that a request may hold.
+// Instance states that a request may have.
 const (
 	Waiting   InstanceState = "Waiting"
 	Denied    InstanceState = "Denied"
@@ -73,12 +73,12 @@ const (
 	Verifying InstanceState = "Verifying"
 )
 
-// InFlight says whether the instance counts as in flight.
+// InFlight reports whether the instance counts as in flight.
 func (s InstanceState) InFlight() bool {
 	return s == Granted || s == Acting || s == Holds || s == Verifying
 }
 
-// Step is what is to be done to which pod.
+// Step is one stage of one Operation for one pod.
 type Step struct {
 	Operation   string
 	Type        Type
@@ -89,17 +89,17 @@ type Step struct {
 	Incarnation int
 }
 
-// TakesDown says whether the step costs the pod's availability: it is stopped, or taken out of service.
+// TakesDown reports whether the step makes the pod unavailable, by stopping it or taking it out of service.
 func (s Step) TakesDown() bool {
 	return s.Stage == StageRemove || s.Stage == StageUpdate || s.Stage == StageDrain
 }
 
-// Leaves says whether the StatefulPod, or this copy of its data, goes.
+// Leaves reports whether the step removes the StatefulPod, or this copy of its data, for good.
 func (s Step) Leaves() bool {
 	return s.Stage == StageRemove && (s.Type == ScaleIn || s.Type == Swap)
 }
 
-// Joins says whether a new process appears.
+// Joins reports whether the step adds a new member to the application.
 func (s Step) Joins() bool {
 	return s.Stage == StageAdd && (s.Type == ScaleOut || s.Type == Swap)
 }
@@ -113,54 +113,55 @@ type Instance struct {
 	RevisionTo   string
 	Node         string
 	Canary       bool
-	// DeletesData says that retention deletes the claims once the StatefulPod or copy is gone.
+	// DeletesData is true if the retention policy deletes the PVCs once the StatefulPod or copy is gone.
 	DeletesData  bool
 	WaitingSince time.Time
 	// Deadline is the zero time when there is none.
 	Deadline   time.Time
 	StateSince time.Time
-	// DecisionID is the recorded grant's; empty while Waiting or Denied.
+	// DecisionID is the ID of the stored grant. It is empty while the instance is Waiting or Denied.
 	DecisionID string
-	// Key changes whenever a parked instance deserves a new answer.
+	// Key changes whenever a denied instance has to be evaluated again.
 	Key string
-	// OutOfService: an earlier stage took the pod out of service, so it is down for no other reason.
+	// OutOfService is true if an earlier stage took the pod out of service, and it is down for no other reason.
 	OutOfService bool
 	// Counterpart is the pod on the other side of a swap; empty when there is none.
 	Counterpart string
-	// OldClaims exist already and would be used by the pod.
+	// OldClaims are PVCs that already exist and that the pod would use.
 	OldClaims []OldClaim
-	// Down: the pod does not serve, and not because it was taken out of service.
+	// Down is true if the pod does not serve, for another reason than being taken out of service.
 	Down bool
-	// CapUnit is what the step adds to the caps; empty for nothing. CapExempt: it may go on though they are full.
+	// CapUnit is what the step adds to the caps, or "" if it adds nothing. CapExempt is true if the step may run although they are full.
 	CapUnit   string
 	CapExempt bool
-	// DenialToken is that of the denial, while the instance is Denied.
+	// DenialToken is the token of the last denial, while the instance is Denied.
 	DenialToken string
 	// ImagesFrom and ImagesTo are by container; nil when unknown. Instances share them.
 	ImagesFrom, ImagesTo map[string]string
-	// Rollback: the step goes back to an earlier revision.
+	// Rollback is true if the step goes back to an earlier revision.
 	Rollback bool
-	// Needs are what the step was asked to prepare, by action.
+	// Needs are the preparations that have been requested for the step, by action.
 	Needs map[string]NeedStatus
 	// KubernetesWouldWait is as in Operation.
 	KubernetesWouldWait bool
 }
 
-// OldClaim is a claim from an earlier life of the index.
+// OldClaim is a PVC that an earlier pod of the index left behind.
 type OldClaim struct {
 	Name    string
 	Created time.Time
 }
 
-// Holding is an approval whose grant is not visible yet, or an act of unknown outcome.
+// Holding is an approval that the operator holds: its grant is not visible yet, or the outcome of acting on it is unknown.
+// The name is the protocol's.
 type Holding struct {
 	Step
 	DecisionID string
-	// OutcomeUnknown: the act was sent; it does not expire.
+	// OutcomeUnknown is true if the operator has sent the call and got no answer. Such an approval does not expire.
 	OutcomeUnknown bool
 	Cause          string
 	DeletesData    bool
-	// ApprovedAt is the zero time when the operator does not say.
+	// ApprovedAt is the zero time if the operator does not send it.
 	ApprovedAt time.Time
 }
 
@@ -170,14 +171,14 @@ type PodVersion struct {
 	UID             string
 	ResourceVersion string
 	Ready           bool
-	// WithinMinReady: it is Ready, but not for long enough to count as available.
+	// WithinMinReady is true if the pod is Ready, but not for long enough to count as available.
 	WithinMinReady bool
 }
 
 // DisabledCheck switches a check or a reason code off for a set, or for all when Set is empty.
 type DisabledCheck struct {
 	Set string
-	// Indices of the set that it is limited to; all when empty.
+	// Indices limit the override to some pods of the set. If empty, it applies to all.
 	Indices []facts.Range
 	Name    string
 	Until   time.Time
@@ -185,9 +186,11 @@ type DisabledCheck struct {
 	Why     string
 }
 
-// inForce says whether it holds for a pod of the set and index.
+// inForce reports whether the override applies to the pod of that set and index, and has not expired.
 func (d *DisabledCheck) inForce(set string, index int, now time.Time) bool {
-	return (d.Set == "" || d.Set == set) && (len(d.Indices) == 0 || facts.Contains(d.Indices, index)) && now.Before(d.Until)
+	coversSet := d.Set == "" || d.Set == set
+	coversIndex := len(d.Indices) == 0 || facts.Contains(d.Indices, index)
+	return coversSet && coversIndex && now.Before(d.Until)
 }
 
 // Forced is an instance that a person's override grants without an approval.
@@ -201,11 +204,11 @@ type Forced struct {
 	Until      time.Time
 }
 
-// Unix gives a time as the contract's Unix seconds with a fraction of microseconds.
+// Unix returns a time in the policy contract's form: Unix seconds, with microseconds as the fraction.
 func Unix(t time.Time) float64 { return float64(t.UnixMicro()) / 1e6 }
 
-// set finds the set by name; nil when the request does not name it.
-func (s *State) set(name string) *Set {
+// findSet returns the set with that name, or nil if the request does not have it.
+func (s *State) findSet(name string) *Set {
 	for i := range s.Sets {
 		if s.Sets[i].Name == name {
 			return &s.Sets[i]
@@ -214,7 +217,8 @@ func (s *State) set(name string) *Set {
 	return nil
 }
 
-func (s *State) progress(operation string) Progress {
+// progressOf returns the progress of an Operation, or zeros if the request does not have it.
+func (s *State) progressOf(operation string) Progress {
 	for i := range s.Operations {
 		if s.Operations[i].Name == operation {
 			return s.Operations[i].Progress
@@ -223,8 +227,8 @@ func (s *State) progress(operation string) Progress {
 	return Progress{}
 }
 
-// Check finds what makes a whole request unfit to be evaluated; nil when it is sound. An instance that
-// waits and is unsound spoils only its own answer: see CheckInstance.
+// Check returns acm.malformed if the request as a whole cannot be evaluated, and otherwise nil.
+// An invalid instance that is not in flight fails only its own decision; see CheckInstance.
 func (s *State) Check() *SystemError {
 	malformed := func(format string, args ...any) *SystemError {
 		return &SystemError{Code: CodeACMMalformed, Message: fmt.Sprintf(format, args...)}
@@ -239,14 +243,15 @@ func (s *State) Check() *SystemError {
 	case s.MaxUnavailable < 1:
 		return malformed("application_max_unavailable is %d, at least 1 is needed", s.MaxUnavailable)
 	}
-	sets, left := map[string]bool{}, maxIndices
+	sets := map[string]bool{}
+	left := maxIndices
 	for _, set := range s.Sets {
 		switch {
 		case set.Name == "" || sets[set.Name]:
 			return malformed("set %q is named twice or not at all", set.Name)
 		case set.MaxUnavailable < 1:
 			return malformed("max_unavailable of set %s is %d, at least 1 is needed", set.Name, set.MaxUnavailable)
-		case !countable(set.Wanted, &left) || !countable(set.EverAvailable, &left):
+		case !rangesFit(set.Wanted, &left) || !rangesFit(set.EverAvailable, &left):
 			return malformed("the indices of set %s run backward or below 0, or all sets together have more than %d", set.Name, maxIndices)
 		}
 		sets[set.Name] = true
@@ -255,23 +260,25 @@ func (s *State) Check() *SystemError {
 		return malformed("%s", fault)
 	}
 	for i := range s.Instances {
-		if fault := s.Instances[i].check(sets); fault != "" && s.Instances[i].State.InFlight() {
+		fault := s.Instances[i].whyInvalid(sets)
+		if fault != "" && s.Instances[i].State.InFlight() {
 			return malformed("%s of %s is in flight: %s", s.Instances[i].Pod, s.Instances[i].Operation, fault)
 		}
 	}
 	for i := range s.Holding {
-		if fault := s.Holding[i].check(sets); fault != "" || s.Holding[i].DecisionID == "" {
+		fault := s.Holding[i].whyInvalid(sets)
+		if fault != "" || s.Holding[i].DecisionID == "" {
 			return malformed("holding of %s: %s", s.Holding[i].Pod, cmp.Or(fault, "no decision id"))
 		}
 	}
 	return nil
 }
 
-// maxIndices bounds the sets of one application, wanted indices and once available ones together: each is looked at.
+// maxIndices bounds the wanted and the once available indices of all sets together, since the ACM visits each of them.
 const maxIndices = 1 << 19
 
-// countable takes the indices of some ranges off what is left.
-func countable(ranges []facts.Range, left *int) bool {
+// rangesFit subtracts the number of indices in the ranges from left. It returns false if a range is invalid or does not fit.
+func rangesFit(ranges []facts.Range, left *int) bool {
 	for _, r := range ranges {
 		if r.First < 0 || r.Last < r.First || r.Last-r.First >= *left {
 			return false
@@ -281,13 +288,13 @@ func countable(ranges []facts.Range, left *int) bool {
 	return true
 }
 
-// CheckInstance finds what makes a waiting instance unfit to be evaluated; nil when it is sound.
+// CheckInstance returns acm.malformed if a waiting instance cannot be evaluated, and otherwise nil.
 func (s *State) CheckInstance(i *Instance) *SystemError {
 	sets := map[string]bool{}
 	for _, set := range s.Sets {
 		sets[set.Name] = true
 	}
-	fault := i.check(sets)
+	fault := i.whyInvalid(sets)
 	if fault == "" && i.State != Waiting && i.State != Denied {
 		fault = fmt.Sprintf("unknown state %q", i.State)
 	}
@@ -305,7 +312,8 @@ var stagesOf = map[Type][]Stage{
 	Swap:       {StageAdd, StageDrain, StageRemove, StageRelease},
 }
 
-func (s Step) check(sets map[string]bool) string {
+// whyInvalid returns what is wrong with the step, or "". sets has the names of the request's sets.
+func (s Step) whyInvalid(sets map[string]bool) string {
 	switch {
 	case s.Operation == "" || s.Pod == "":
 		return "operation or pod is empty"
@@ -319,12 +327,12 @@ func (s Step) check(sets map[string]bool) string {
 	return ""
 }
 
-// Bootstrapping says whether no index of any set has ever been available, be it one that is to go.
+// Bootstrapping reports whether no index of any set has ever been available. Indices that are no longer wanted count too.
 func (s *State) Bootstrapping() bool {
 	return !slices.ContainsFunc(s.Sets, func(set Set) bool { return len(set.EverAvailable) > 0 })
 }
 
-// WithinMinReady are the pods that are Ready but do not count as available yet.
+// WithinMinReady returns the pods that are Ready but do not count as available yet.
 func (s *State) WithinMinReady() map[string]bool {
 	pods := map[string]bool{}
 	for i := range s.Pods {
@@ -335,7 +343,7 @@ func (s *State) WithinMinReady() map[string]bool {
 	return pods
 }
 
-// Expectations are the sets as the fact store wants to know them.
+// Expectations returns, for the store of facts, which indices of each set should exist, and the names of replacement pods.
 func (s *State) Expectations() map[string]facts.Expectation {
 	expect := make(map[string]facts.Expectation, len(s.Sets))
 	for i := range s.Sets {

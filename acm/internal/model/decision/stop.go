@@ -5,30 +5,36 @@ import "maps"
 // stopCheck names the check whose option "ignores" lists what does not count while an application is stopped.
 const stopCheck = "stop"
 
-// Who and why, as notes tell it of a reason that did not count.
+// Disabled.By and Disabled.Why for the reasons that checks.stop ignores.
 const (
 	stoppedBy  = "spec.replicas"
 	stoppedWhy = "the whole application is scaled to 0 and keeps its PVCs"
 )
 
-// restartBy is who answers for what checks.restart lets go of.
+// restartBy is Disabled.By for the reasons that checks.restart ignores.
 const restartBy = "checks." + restartCheck
 
-// Take gives the question the thresholds of a policy, and switches off what that lets go of while the whole application is stopped, or
-// where waiting cannot make a restart safer. What a person has switched off stays that person's.
+// Take sets the input's thresholds to those of a policy.
+// It also disables the reasons that the policy ignores while the whole application is stopped, or when waiting cannot make a restart
+// safer. It keeps the overrides that people have set.
 func (q *Question) Take(o *Options) {
-	persons := map[string]*Disabled{}
-	maps.Copy(persons, q.Disabled)
-	maps.DeleteFunc(persons, func(_ string, d *Disabled) bool { return d.byPolicy() })
-	q.Options, q.Disabled = o, persons
-	if q.stopsAll() {
-		q.ignore(q.option(stopCheck, "ignores"), stoppedBy, stoppedWhy)
-	} else if list, why := q.restartExcuse(); list != "" {
-		q.ignore(q.option(restartCheck, list), restartBy, why)
+	overrides := map[string]*Disabled{}
+	maps.Copy(overrides, q.Disabled)
+	maps.DeleteFunc(overrides, func(_ string, d *Disabled) bool { return d.byPolicy() })
+	q.Options = o
+	q.Disabled = overrides
+	if q.stopsApplication() {
+		q.disableListed(q.checkOption(stopCheck, "ignores"), stoppedBy, stoppedWhy)
+		return
+	}
+	list, why := q.restartIgnoreList()
+	if list != "" {
+		q.disableListed(q.checkOption(restartCheck, list), restartBy, why)
 	}
 }
 
-func (q *Question) ignore(list any, by, why string) {
+// disableListed disables each check or reason code in an option's list, unless it is disabled already.
+func (q *Question) disableListed(list any, by, why string) {
 	names, _ := list.([]any)
 	for _, n := range names {
 		if name, ok := n.(string); ok && q.Disabled[name] == nil {
@@ -37,10 +43,13 @@ func (q *Question) ignore(list any, by, why string) {
 	}
 }
 
-func (q *Question) has(check string) bool { return q.Options != nil && q.Options.Checks[check] != nil }
+// hasCheck reports whether the policy has the check turned on.
+func (q *Question) hasCheck(check string) bool {
+	return q.Options != nil && q.Options.Checks[check] != nil
+}
 
-// option is nil unless the policy sets it.
-func (q *Question) option(check, name string) any {
+// checkOption returns an option of a check, or nil if the policy does not set it.
+func (q *Question) checkOption(check, name string) any {
 	if q.Options == nil {
 		return nil
 	}
@@ -48,19 +57,22 @@ func (q *Question) option(check, name string) any {
 	return options[name]
 }
 
-// stopsAll says whether the step is part of stopping the whole application: no set wants a pod anymore, and all claims stay, so that the
-// same pods come back with what they had. Then there is nothing left to keep serving, and nobody leaves the others for good.
-func (q *Question) stopsAll() bool {
+// stopsApplication reports whether the step is part of stopping the whole application: no set wants a pod anymore, and all PVCs stay.
+// The same pods can come back with their data. So nothing has to keep serving, and no member leaves for good.
+func (q *Question) stopsApplication() bool {
 	for _, set := range q.Application.Sets {
 		if set.Replicas > 0 {
 			return false
 		}
 	}
-	return q.Application.Sets[q.Operation.Set] != nil && q.Operation.Type == ScaleIn && q.Operation.TakesDown && !q.Operation.DeletesData
+	op := &q.Operation
+	return q.Application.Sets[op.Set] != nil && op.Type == ScaleIn && op.TakesDown && !op.DeletesData
 }
 
-// stops says whether it is no person's, but holds while the application is stopped.
-func (d *Disabled) stops() bool { return d.Until == 0 && d.By == stoppedBy }
+// byStopCheck reports whether checks.stop has disabled the reason, because the application is stopped.
+func (d *Disabled) byStopCheck() bool { return d.Until == 0 && d.By == stoppedBy }
 
-// byPolicy says whether it is no person's.
-func (d *Disabled) byPolicy() bool { return d.stops() || d.Until == 0 && d.By == restartBy }
+// byPolicy reports whether checks.stop or checks.restart has disabled the reason, and not a person.
+func (d *Disabled) byPolicy() bool {
+	return d.byStopCheck() || (d.Until == 0 && d.By == restartBy)
+}

@@ -16,7 +16,7 @@ const (
 	CodeDrainedUnseen = "facts.unseen"
 )
 
-// Who and why, in the note on a reason that did not count.
+// Disabled.By and Disabled.Why for the reasons that --drain-unseen-after disables.
 const (
 	unseenBy  = "--drain-unseen-after"
 	unseenWhy = "the ACM has seen no member for too long"
@@ -25,19 +25,19 @@ const (
 // drainCauses are the causes of a disruption that somebody waits for. A preview has no cause.
 var drainCauses = []string{"eviction", "maintenance", ""}
 
-// notAboutMembers are the library's codes for unknown facts that no member would tell.
+// notAboutMembers are the library's codes for unknown facts that do not come from members.
 var notAboutMembers = []string{"guard.unknown", "pace.unknown", "placement.unknown", "window.unknown", "zones.unknown"}
 
-// unmarkedUnknown are shipped codes without the kind unknown. While there are no facts about members, they mean nothing else.
+// unmarkedUnknown are shipped codes that lack the kind "unknown". Without facts about members, missing facts are their only cause.
 var unmarkedUnknown = []string{"elasticsearch.red", "requires.missing"}
 
-// DrainsUnseen reports whether the step is a drain, and the operator has reported no member as seen for the given time. 0 is never.
+// DrainsUnseen reports whether the step is a drain, and no member has been seen for the given time. A time of 0 turns this off.
 func (s *State) DrainsUnseen(i *Instance, after time.Duration, now time.Time) bool {
 	isDrain := i.Type == Disruption && slices.Contains(drainCauses, i.Cause) && !i.DeletesData
 	if after <= 0 || !isDrain {
 		return false
 	}
-	set := s.set(i.Set)
+	set := s.findSet(i.Set)
 	return set != nil && !set.UnseenSince.IsZero() && now.Sub(set.UnseenSince) >= after
 }
 
@@ -56,18 +56,18 @@ func DataAtRisk(s *facts.Snapshot) (pods []string) {
 // HoldsUnseen reports whether the team has opted out, or the pod's data is known to be at risk. The snapshot includes the last facts of
 // collectors that fail by now.
 func (q *Question) HoldsUnseen(s *State, last *facts.Snapshot) bool {
-	if q.option("guard", "hold_unseen") == true {
+	if q.checkOption("guard", "hold_unseen") == true {
 		return true
 	}
-	if q.option("guard", "accept_data_loss") == true || q.option("own", "cache") == true {
+	if q.checkOption("guard", "accept_data_loss") == true || q.checkOption("own", "cache") == true {
 		return false
 	}
 	pod := q.Operation.Pod
-	return q.Target.Ephemeral || slices.Contains(DataAtRisk(last), pod) || slices.Contains(s.set(q.Operation.Set).DataAtRisk, pod)
+	return q.Target.Ephemeral || slices.Contains(DataAtRisk(last), pod) || slices.Contains(s.findSet(q.Operation.Set).DataAtRisk, pod)
 }
 
-// LacksMemberFacts reports whether a rule gave the reason because facts are missing that the members would tell.
-// The question must have been derived without facts about members.
+// LacksMemberFacts reports whether a rule gave the reason because facts about the members are missing.
+// The input must have been derived without facts about members.
 func (q *Question) LacksMemberFacts(r *Reason) bool {
 	switch {
 	case !r.ByPolicy, r.Final, slices.Contains(notAboutMembers, r.Code):
@@ -94,7 +94,8 @@ func (q *Question) onlyShardsUnknown() bool {
 	return true
 }
 
-// Waiving returns a copy of the question in which the codes are disabled too. So acm.clear can hold, and the rules behind it are heard.
+// Waiving returns a copy of the input in which the codes are disabled too.
+// Then acm.clear can be true, and the rules that depend on it are evaluated.
 func (q *Question) Waiving(codes []string) *Question {
 	next := *q
 	next.Disabled = map[string]*Disabled{}
@@ -105,21 +106,22 @@ func (q *Question) Waiving(codes []string) *Question {
 	return &next
 }
 
-// WithoutWaivers returns a copy of the question without what Waiving has disabled.
+// WithoutWaivers returns a copy of the input without what Waiving has disabled.
 func (q *Question) WithoutWaivers() *Question {
 	next := *q
 	next.Disabled = maps.Clone(q.Disabled)
-	maps.DeleteFunc(next.Disabled, func(_ string, d *Disabled) bool { return d.waived() })
+	maps.DeleteFunc(next.Disabled, func(_ string, d *Disabled) bool { return d.isWaiver() })
 	return &next
 }
 
 // Waives reports whether Waiving has disabled the code.
 func (q *Question) Waives(code string) bool {
 	d := q.Disabled[code]
-	return d != nil && d.waived()
+	return d != nil && d.isWaiver()
 }
 
-func (d *Disabled) waived() bool { return d.Until == 0 && d.By == unseenBy }
+// isWaiver reports whether Waiving has disabled the reason.
+func (d *Disabled) isWaiver() bool { return d.Until == 0 && d.By == unseenBy }
 
 // DrainedUnseen returns the approval with the warning that the operator turns into an event.
 func (j Judgement) DrainedUnseen(after time.Duration) Judgement {

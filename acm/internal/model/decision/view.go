@@ -9,50 +9,51 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// View is what one snapshot means before any promise: aggregates over members and shards that a
-// question needs and that would cost a scan each. A View is immutable, but for shards, spreads and going, which
-// are counted once, when first asked for.
+// View caches sums over the members and shards of one snapshot, each of which would cost a scan for every step.
+// It does not count steps in flight. A View is immutable, but the sums of shards, zones and terminating voters are computed on first use.
 type View struct {
 	snapshot *facts.Snapshot
 	memberView
-	counting sync.Once
-	counted  atomic.Pointer[shardView]
-	// lent is the newest count of shards before this view's own.
-	lent    *shardView
-	spreads func() map[string]*spread
-	// going have a vote and are up, and their pods are being deleted.
-	going func() []string
+	countShardsOnce sync.Once
+	shardCounts     atomic.Pointer[shardView]
+	// earlierShardCounts are the newest counts of an earlier view. newShardView reuses what has not changed.
+	earlierShardCounts *shardView
+	zoneSpreads        func() map[string]*zoneSpread
+	// terminatingVoters returns the healthy voters whose pods are being deleted.
+	terminatingVoters func() []string
 }
 
-func (v *View) shards() *shardView {
-	v.counting.Do(func() { v.counted.Store(newShardView(v.snapshot, v.lent)) })
-	return v.counted.Load()
+// countedShards returns the sums over the snapshot's shards, and computes them on the first call.
+func (v *View) countedShards() *shardView {
+	v.countShardsOnce.Do(func() { v.shardCounts.Store(newShardView(v.snapshot, v.earlierShardCounts)) })
+	return v.shardCounts.Load()
 }
 
 // memberView counts the members of a snapshot. Lists are sorted by name.
 type memberView struct {
-	// votesKnown: some member says whether it votes, or that it could not be found out.
+	// votesKnown is true if some member reports whether it votes, or why that is unknown.
 	votesKnown bool
-	// voters may vote: not to count one that may would lower the majority.
+	// voters counts the members that vote or may vote. Leaving out a possible voter would lower the majority.
 	voters int
 	upSeen int
-	// lagging are known to be unhealthy or behind; of unknown that is not known; healthUnknown may be behind all the same.
+	// lagging are known to be unhealthy or behind. For the members in unknown, that is not known.
+	// healthUnknown are those whose health is unknown, even if they are known to be behind.
 	lagging       []string
 	unknown       []string
 	healthUnknown []string
-	// unhealthy say so themselves, whatever Kubernetes thinks of their pods.
+	// unhealthy report bad health themselves, whether or not their pods are Ready.
 	unhealthy []string
 }
 
-// NewView counts members. Previous, which may be nil, lends what has not changed since.
+// NewView returns the view of a snapshot. It reuses the sums of previous that have not changed. previous may be nil.
 func NewView(s *facts.Snapshot, previous *View) *View {
 	if previous != nil && previous.snapshot == s {
 		return previous
 	}
 	v := &View{
-		snapshot: s,
-		spreads:  sync.OnceValue(func() map[string]*spread { return newSpreads(s) }),
-		going:    sync.OnceValue(func() []string { return goingVoters(s) }),
+		snapshot:          s,
+		zoneSpreads:       sync.OnceValue(func() map[string]*zoneSpread { return countPodsByZone(s) }),
+		terminatingVoters: sync.OnceValue(func() []string { return findTerminatingVoters(s) }),
 	}
 	if previous != nil && previous.snapshot.Members() == s.Members() {
 		v.memberView = previous.memberView
@@ -60,12 +61,12 @@ func NewView(s *facts.Snapshot, previous *View) *View {
 		v.memberView = countMembers(s)
 	}
 	if previous != nil {
-		v.lent = cmp.Or(previous.counted.Load(), previous.lent)
+		v.earlierShardCounts = cmp.Or(previous.shardCounts.Load(), previous.earlierShardCounts)
 	}
 	return v
 }
 
-// Snapshot is what the view was made from.
+// Snapshot returns the snapshot that the view sums up.
 func (v *View) Snapshot() *facts.Snapshot { return v.snapshot }
 
 func countMembers(s *facts.Snapshot) memberView {
@@ -98,7 +99,7 @@ func countMembers(s *facts.Snapshot) memberView {
 	return v
 }
 
-func goingVoters(s *facts.Snapshot) []string {
+func findTerminatingVoters(s *facts.Snapshot) []string {
 	var going []string
 	for pod, p := range s.Down().All() {
 		if p.Terminating && votesAndIsUp(s.Members().Get(pod)) {
@@ -108,8 +109,15 @@ func goingVoters(s *facts.Snapshot) []string {
 	return going
 }
 
+// mayVote reports whether the member votes, or its collector could not find out whether it does.
 func mayVote(m *facts.Member) bool {
-	return m != nil && (isTrue(m.Voter) || m.Voter == nil && m.Unknown["voter"] != "")
+	if m == nil {
+		return false
+	}
+	if m.Voter != nil {
+		return *m.Voter
+	}
+	return m.Unknown["voter"] != ""
 }
 
 func votesAndIsUp(m *facts.Member) bool { return m != nil && isTrue(m.Voter) && isTrue(m.Healthy) }
@@ -117,12 +125,12 @@ func votesAndIsUp(m *facts.Member) bool { return m != nil && isTrue(m.Voter) && 
 func isTrue(b *bool) bool  { return b != nil && *b }
 func isFalse(b *bool) bool { return b != nil && !*b }
 
-// namesOf counts a sorted list and shows its beginning.
+// namesOf returns the length of a sorted list, with its first names as examples.
 func namesOf(sorted []string) Names {
 	return Names{Count: len(sorted), Examples: facts.Examples(sorted)}
 }
 
-// namesWithout is namesOf a sorted list that leaves one name out.
+// namesWithout returns namesOf for a sorted list without one name. It does not copy the list.
 func namesWithout(sorted []string, name string) Names {
 	at, found := slices.BinarySearch(sorted, name)
 	if !found {

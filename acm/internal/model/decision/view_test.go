@@ -43,11 +43,11 @@ func TestAViewOfShardsIsTheSameWhateverItWasMadeFrom(t *testing.T) {
 			if rapid.IntRange(0, 2).Draw(t, "nobody asks") == 0 {
 				continue
 			}
-			borrowed, fresh := view.shards(), NewView(s, nil).shards()
-			slices.Sort(borrowed.lost)
-			slices.Sort(fresh.lost)
-			require.Equal(t, fresh.unseen, borrowed.unseen)
-			require.Equal(t, fresh.lost, borrowed.lost)
+			borrowed, fresh := view.countedShards(), NewView(s, nil).countedShards()
+			slices.Sort(borrowed.downWithCopy)
+			slices.Sort(fresh.downWithCopy)
+			require.Equal(t, fresh.unknownPods, borrowed.unknownPods)
+			require.Equal(t, fresh.downWithCopy, borrowed.downWithCopy)
 			require.Equal(t, fresh.leaderless, borrowed.leaderless)
 			require.Equal(t, fresh.up, borrowed.up)
 		}

@@ -2,24 +2,24 @@ package decision
 
 import "assent.dev/assent/acm/internal/model/facts"
 
-// spread is where the pods of one set are, of those that should exist.
-type spread struct {
+// zoneSpread counts the wanted pods of one set by zone.
+type zoneSpread struct {
 	// zones counts pods by zone.
 	zones map[string]int
-	// unplaced have no known zone: they are missing or not scheduled, or their node has none.
+	// unplaced counts the pods without a known zone. They are missing or not scheduled, or their node has no zone.
 	unplaced int
 }
 
-// newSpreads looks at every pod once; the result is by set.
-func newSpreads(s *facts.Snapshot) map[string]*spread {
-	spreads := map[string]*spread{}
+// countPodsByZone returns the zoneSpread of each set, in one pass over all pods.
+func countPodsByZone(s *facts.Snapshot) map[string]*zoneSpread {
+	spreads := map[string]*zoneSpread{}
 	for _, p := range s.Pods().All() {
 		if !s.Wanted(p.Set, p.Index) {
 			continue
 		}
 		of := spreads[p.Set]
 		if of == nil {
-			of = &spread{zones: map[string]int{}}
+			of = &zoneSpread{zones: map[string]int{}}
 			spreads[p.Set] = of
 		}
 		if p.Zone == "" {
@@ -31,14 +31,14 @@ func newSpreads(s *facts.Snapshot) map[string]*spread {
 	return spreads
 }
 
-// zones tells where the set's other pods are; p is the target as seen, or nil.
-func (d *derivation) zones(p *facts.Pod) *TargetZones {
+// targetZones returns in which zones the set's other pods are. p is the target's facts, or nil.
+func (d *derivation) targetZones(p *facts.Pod) *TargetZones {
 	t := &TargetZones{}
-	here := 0
-	if of := d.View.spreads()[d.step.Set]; of != nil {
+	inTargetZone := 0
+	if of := d.View.zoneSpreads()[d.step.Set]; of != nil {
 		t.Left, t.Unplaced = len(of.zones), of.unplaced
 		if p != nil {
-			here = of.zones[p.Zone]
+			inTargetZone = of.zones[p.Zone]
 		}
 	}
 	counted := p != nil && d.snapshot.Wanted(p.Set, p.Index)
@@ -48,13 +48,13 @@ func (d *derivation) zones(p *facts.Pod) *TargetZones {
 			t.Unplaced--
 		}
 		return t
-	case counted && here == 1:
+	case counted && inTargetZone == 1:
 		t.Left--
 	}
 	if counted {
-		here--
+		inTargetZone--
 	}
-	last := here == 0
+	last := inTargetZone == 0
 	t.Last = &last
 	return t
 }
