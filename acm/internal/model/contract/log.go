@@ -7,12 +7,12 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Log takes decisions. It must not block.
+// Log receives every decision. Decided must not block.
 type Log interface {
 	Decided(Entry)
 }
 
-// Entry is one decision with what it was made from.
+// Entry is one decision, with the input and the facts that it is based on.
 type Entry struct {
 	Time        time.Time
 	Application decision.ApplicationRef
@@ -20,21 +20,20 @@ type Entry struct {
 	Request     uint64
 	// Epoch is always 0, as in the protocol for an ACM without a Lease. It stays for released users of inprocess.Entry.
 	Epoch int64
-	// Key is that of the instance that was decided; empty for a forced step.
+	// Key is the Key of the decided instance. It is empty for a forced step.
 	Key string
-	// Question is nil when the system decided without asking the policy.
+	// Question is the policy's input. It is nil if the ACM decided without evaluating the policy.
 	Question *decision.Question
-	// Reads are the facts that the policy looked at beside the question, and Manifest is what it had collected; for
-	// a decision without a question both are empty.
+	// Reads are the facts that the policy read, and Manifest is what its bundle collects. Both are empty if Question is nil.
 	Reads    *Reads
 	Manifest Manifest
-	// Facts are what the policy was shown; nil for a decision without a question.
+	// Facts is the snapshot that the policy was evaluated on. It is nil if Question is nil.
 	Facts    *facts.Snapshot
 	Decision decision.Decision
 	// Took is how long the evaluation took; 0 without one.
 	Took time.Duration
-	// Preview: nothing was reserved.
+	// Preview is true for a preview, which reserves nothing.
 	Preview bool
-	// Forced is a person's override by which the step was granted whatever Decision says; nil without one.
+	// Forced is the override that granted the step regardless of Decision, or nil.
 	Forced *decision.Forced
 }

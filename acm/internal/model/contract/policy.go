@@ -1,4 +1,4 @@
-// Package contract has the interfaces between the ACM's folders: what a policy answers, what it needs collected, and what is
+// Package contract has the interfaces between the ACM's folders: what a policy returns, what it needs collected, and what is
 // logged of a decision. Each folder implements or calls them without importing a folder above it.
 package contract
 
@@ -18,17 +18,17 @@ import (
 
 // Policy is one application's bundle, loaded and ready. Safe for concurrent use; immutable.
 type Policy interface {
-	// Revision names the bundle's content; it changes whenever a verdict may.
+	// Revision identifies the bundle's content. It changes whenever a verdict may change.
 	Revision() string
-	// Manifest is what the bundle declares it needs.
+	// Manifest returns the collectors and groups that the bundle declares.
 	Manifest() Manifest
-	// Options are the merged checks for a question. Equal keys give the same pointer.
+	// Options returns the merged checks for a step. Equal keys give the same pointer.
 	Options(decision.OptionsKey) *decision.Options
-	// Evaluate asks for deny, defer, warn and approve. It ends with ctx, at the latest with its own
-	// time budget, and turns every failure into Outcome.Err.
+	// Evaluate evaluates the rules deny, defer, warn and approve.
+	// It stops when ctx ends or its own time limit is reached, and returns every failure in Outcome.Err.
 	Evaluate(context.Context, *decision.Question, *facts.Snapshot) decision.Outcome
-	// Parameters asks for the parameters of an approval, as decoded JSON; nil when the policy has none.
-	// Called only after the verdict is approve, with the question as Evaluate was given it.
+	// Parameters returns the parameters of an approval as decoded JSON, or nil if the policy has none.
+	// It is called only after an approval, with the same input as Evaluate.
 	Parameters(context.Context, *decision.Question, *facts.Snapshot) (any, *decision.SystemError)
 }
 
@@ -43,11 +43,11 @@ type Manifest struct {
 	Collectors map[string]CollectorSpec
 	// Groups are pod label groupings by name: the label keys whose values, joined by "/", name the group.
 	Groups map[string][]string
-	// Team has the credentials and the limits of a Policy, and what the pods say of them. It may be nil.
+	// Team has a Policy's credentials and connection limits, and those found in the pods' specs. It may be nil.
 	Team credentials.Team
 }
 
-// Differs says why a question that was made for one manifest would be another for m; empty when it would be the same.
+// Differs returns why a policy input that was derived with the manifest had would be different with m, or "" if it would be the same.
 func (m Manifest) Differs(had Manifest) string {
 	wants, has := slices.Sorted(maps.Keys(m.Collectors)), slices.Sorted(maps.Keys(had.Collectors))
 	switch {
@@ -59,11 +59,14 @@ func (m Manifest) Differs(had Manifest) string {
 	return ""
 }
 
-// Lacks names what another manifest needs and m does not collect in the same way. Pods are always collected.
-// Unlike Differs, it lets m have more, and compares settings, which no recorded question has.
+// Lacks returns the collectors and groups that another manifest needs and m does not collect in the same way. Pods are always collected.
+// Unlike Differs, it allows m to have more, and it compares settings, which the decision log does not record.
 func (m Manifest) Lacks(wants Manifest) (names []string) {
 	for name, wanted := range wants.Collectors {
-		if has, ok := m.Collectors[name]; name != facts.Kubernetes && (!ok || !reflect.DeepEqual(has.Settings, wanted.Settings)) {
+		if name == facts.Kubernetes {
+			continue
+		}
+		if has, ok := m.Collectors[name]; !ok || !reflect.DeepEqual(has.Settings, wanted.Settings) {
 			names = append(names, "collector "+name)
 		}
 	}
@@ -78,26 +81,26 @@ func (m Manifest) Lacks(wants Manifest) (names []string) {
 
 // CollectorSpec is one collector a bundle declares.
 type CollectorSpec struct {
-	// MaxAge is how old its facts may be to approve.
+	// MaxAge is the maximum age of its facts for an approval.
 	MaxAge time.Duration
-	// Timeout bounds the requests to one server, and Interval is between the beginnings of two collections. Zero means the default.
+	// Timeout bounds the requests to one server. Interval is the time from the start of one collection to the next. Zero means the default.
 	Timeout, Interval time.Duration
 	// Settings are the collector's own (for etcd: "port"), as decoded JSON. May be nil.
 	Settings map[string]any
-	// OfSystem: it asks the database itself, and not something that a team's own rules read.
+	// OfSystem is true if the collector queries the database itself, and not a source that only a team's own rules read.
 	OfSystem bool
 }
 
 // Facts is what an evaluator needs of one application's facts.
 type Facts interface {
-	// Snapshot is the newest state; it never blocks.
+	// Snapshot returns the newest state. It never blocks.
 	Snapshot() *facts.Snapshot
-	// Apply publishes changes and gives the snapshot after them.
+	// Apply publishes changes, and returns the resulting snapshot.
 	Apply(facts.Changes) *facts.Snapshot
-	// Configure makes the collectors run that the manifest declares, and stops others. Cheap when nothing changed.
+	// Configure starts the collectors that the manifest declares, and stops the others. It is cheap if nothing has changed.
 	Configure(Manifest)
-	// Refresh asks the application's collectors to collect at once.
+	// Refresh makes the application's collectors collect at once.
 	Refresh()
-	// Recent are the last changes, oldest first.
+	// Recent returns the last changes, oldest first.
 	Recent() []facts.Change
 }

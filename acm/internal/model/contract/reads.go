@@ -5,20 +5,19 @@ import (
 	"strings"
 )
 
-// MaxReads is how many reads of facts one question keeps. A rule that scans thousands of pods one by one has more.
+// MaxReads is how many reads of facts are recorded for one step. A rule that scans thousands of pods one by one makes more.
 const MaxReads = 4096
 
-// Reads are what the evaluations of one question looked at in data.facts, in order and with repetitions. For one
-// goroutine at a time.
+// Reads records what the evaluations of one step read from data.facts, in order and with repetitions. It is not safe for concurrent use.
 type Reads struct {
 	List []Read
 	// Lost counts those beyond MaxReads.
 	Lost int
 }
 
-// Read is one look at data.facts.
+// Read is one read from data.facts.
 type Read struct {
-	// Path has the keys below data.facts; none for all of it.
+	// Path has the keys below data.facts. It is empty for the whole document.
 	Path []string
 	// Value is nil when nothing was there.
 	Value FactValue
@@ -26,11 +25,11 @@ type Read struct {
 
 // FactValue is a value in the evaluator's own form, so that reading costs no conversion.
 type FactValue interface {
-	// JSON gives the value when its JSON has at most about that many bytes, else false. What is larger costs no more.
-	JSON(most int) ([]byte, bool)
+	// JSON returns the value as JSON, or false if that takes more than about maxBytes. The cost is bounded by maxBytes too.
+	JSON(maxBytes int) ([]byte, bool)
 }
 
-// Add notes one look. The path must not change afterwards. A nil Reads notes nothing.
+// Add records one read. The path must not change afterwards. A nil Reads records nothing.
 func (r *Reads) Add(path []string, v FactValue) {
 	switch {
 	case r == nil:
@@ -43,13 +42,13 @@ func (r *Reads) Add(path []string, v FactValue) {
 
 type readsKey struct{}
 
-// WithReads gives a context whose evaluations note what they read of the facts.
+// WithReads returns a context in which evaluations record the facts that they read, and that record.
 func WithReads(ctx context.Context) (context.Context, *Reads) {
 	r := &Reads{}
 	return context.WithValue(ctx, readsKey{}, r), r
 }
 
-// ReadsOf is where an evaluation notes what it reads; nil when nobody wants to know.
+// ReadsOf returns the record that WithReads put into the context, or nil.
 func ReadsOf(ctx context.Context) *Reads {
 	r, _ := ctx.Value(readsKey{}).(*Reads)
 	return r
@@ -60,7 +59,7 @@ var (
 	unescapes = strings.NewReplacer("~0", "~", "~1", "/")
 )
 
-// Pointer writes a path below data.facts as a JSON pointer: "/members/etcd-0"; all of it is "".
+// Pointer returns a path below data.facts as a JSON pointer, such as "/members/etcd-0". The empty path gives "".
 func Pointer(path []string) string {
 	var b strings.Builder
 	for _, key := range path {
@@ -70,7 +69,7 @@ func Pointer(path []string) string {
 	return b.String()
 }
 
-// PathOf reads a JSON pointer; the first slash may be left out.
+// PathOf returns the keys of a JSON pointer. The first slash is optional.
 func PathOf(pointer string) []string {
 	if pointer == "" {
 		return nil

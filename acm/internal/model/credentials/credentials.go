@@ -1,4 +1,4 @@
-// Package credentials reads what a client shows to the servers of an application from files, such as a mounted Secret.
+// Package credentials reads the logins and certificates for an application's servers, from a mounted Secret or a Policy's Secrets.
 // Files are read for every connection, so that renewed ones are used without a restart.
 package credentials
 
@@ -14,21 +14,22 @@ import (
 	"strings"
 )
 
-// Files of a TLS client; all empty for plain connections, Cert and Key empty when the servers ask for none.
+// Files names the files of a TLS client. All are empty for plain connections. Cert and Key are empty without a client certificate.
 type Files struct {
 	CA, Cert, Key string
-	// given has the content of some, which then stand here by their keys.
+	// given has the content of the items that are in no file. For those, the fields above have the item's key and no path.
 	given *Given
 }
 
-func (f Files) read(file string) ([]byte, error) {
-	if text, given := f.given.text(file); given {
+// readItem returns the given item with that key, or else the content of the file at that path.
+func (f Files) readItem(file string) ([]byte, error) {
+	if text, given := f.given.lookupItem(file); given {
 		return []byte(text), nil
 	}
 	return os.ReadFile(file)
 }
 
-// Config reads the files; it is nil for plain connections.
+// Config returns the TLS configuration from the files, or nil for plain connections.
 func (f Files) Config() (*tls.Config, error) {
 	if f == (Files{}) {
 		return nil, nil
@@ -38,7 +39,7 @@ func (f Files) Config() (*tls.Config, error) {
 		c.ServerName = f.given.ServerName
 	}
 	if f.CA != "" {
-		text, err := f.read(f.CA)
+		text, err := f.readItem(f.CA)
 		if err != nil {
 			return nil, fmt.Errorf("reading the CA certificate: %w", err)
 		}
@@ -48,8 +49,8 @@ func (f Files) Config() (*tls.Config, error) {
 		}
 	}
 	if f.Cert != "" || f.Key != "" {
-		cert, err1 := f.read(f.Cert)
-		key, err2 := f.read(f.Key)
+		cert, err1 := f.readItem(f.Cert)
+		key, err2 := f.readItem(f.Key)
 		pair, err := tls.X509KeyPair(cert, key)
 		if err := cmp.Or(err1, err2, err); err != nil {
 			return nil, fmt.Errorf("reading the client certificate: %w", err)
@@ -62,13 +63,13 @@ func (f Files) Config() (*tls.Config, error) {
 // Folder is a mounted Secret, or the Secrets of a Policy. Each of its keys may be absent, and so may the folder. The zero value is empty.
 type Folder struct {
 	Dir string
-	// Given is nil unless a Policy or a pod gives something.
+	// Given is nil unless a Policy or a pod's spec supplies credentials.
 	Given *Given
 }
 
-// Text is the content of a key without white space around it; empty when there is none.
+// Text returns the content of a key without surrounding white space, or "" if the key is absent.
 func (f Folder) Text(key string) (string, error) {
-	if text, given := f.Given.text(key); given || f.Dir == "" {
+	if text, given := f.Given.lookupItem(key); given || f.Dir == "" {
 		return strings.TrimSpace(text), nil
 	}
 	text, err := os.ReadFile(filepath.Join(f.Dir, key))
@@ -85,27 +86,39 @@ func (f Folder) Login(prefix string) (user, password string, err error) {
 	return user, password, errors.Join(err1, err2)
 }
 
-// TLS are the keys ca.crt, tls.crt and tls.key, as far as they are there. None means plain connections.
+// TLS returns those of ca.crt, tls.crt and tls.key that the folder has. The zero value means plain connections.
 func (f Folder) TLS() Files {
-	there := func(key string) string {
-		text, given := f.Given.text(key)
-		if text != "" {
-			return key
-		}
-		file := filepath.Join(f.Dir, key)
-		if given || f.Dir == "" {
-			return ""
-		}
-		if _, err := os.Stat(file); err != nil {
-			return ""
-		}
-		return file
+	files := Files{CA: f.locateItem("ca.crt"), Cert: f.locateItem("tls.crt"), Key: f.locateItem("tls.key")}
+	given := f.givenOrEmpty()
+	if !given.TLS && files == (Files{}) {
+		return files
 	}
-	files := Files{CA: there("ca.crt"), Cert: there("tls.crt"), Key: there("tls.key")}
-	if given := cmp.Or(f.Given, &Given{}); given.TLS || files != (Files{}) {
-		if files.given = given; files.Key == "" {
-			files.Cert = "" // it is the server's, published without its key
-		}
+	files.given = given
+	if files.Key == "" {
+		files.Cert = "" // it is the server's certificate, published without its key
 	}
 	return files
+}
+
+// locateItem returns the key itself for a given item, the path for a file, and "" if the item is absent.
+func (f Folder) locateItem(key string) string {
+	text, given := f.Given.lookupItem(key)
+	if text != "" {
+		return key
+	}
+	if given || f.Dir == "" {
+		return ""
+	}
+	file := filepath.Join(f.Dir, key)
+	if _, err := os.Stat(file); err != nil {
+		return ""
+	}
+	return file
+}
+
+func (f Folder) givenOrEmpty() *Given {
+	if f.Given == nil {
+		return &Given{}
+	}
+	return f.Given
 }

@@ -14,8 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// Of is the folder with what an application's servers want to see: <dir>/<namespace>/<application>. An empty dir is an
-// empty folder.
+// Of returns the folder with an application's credentials: <dir>/<namespace>/<application>. An empty dir gives an empty folder.
 func Of(dir string, a decision.ApplicationRef) Folder {
 	if dir == "" {
 		return Folder{}
@@ -33,7 +32,7 @@ func (f Folder) Dial(ctx context.Context, network, address, namespace string, pr
 	return f.DialTLS(ctx, network, address, namespace, protocols...)
 }
 
-// DialTLS is as Dial, always encrypted.
+// DialTLS is like Dial, but always uses TLS.
 func (f Folder) DialTLS(ctx context.Context, network, address, namespace string, protocols ...string) (net.Conn, error) {
 	secure, err := f.To(address).TLS().Config()
 	if err != nil {
@@ -45,10 +44,12 @@ func (f Folder) DialTLS(ctx context.Context, network, address, namespace string,
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", address, err)
 	}
-	if address, err = f.route(ctx, address); err != nil {
+	address, err = f.allowedAddress(ctx, address)
+	if err != nil {
 		return nil, err
 	}
-	return (&tls.Dialer{Config: For(secure, host, namespace)}).DialContext(ctx, network, address)
+	dialer := &tls.Dialer{Config: For(secure, host, namespace)}
+	return dialer.DialContext(ctx, network, address)
 }
 
 // For returns Dial's TLS configuration for one host, for protocols that start TLS themselves.
@@ -59,14 +60,18 @@ func For(secure *tls.Config, host, namespace string) *tls.Config {
 	}
 	secure.ServerName = host
 	if net.ParseIP(host) != nil {
-		secure.InsecureSkipVerify = true // VerifyConnection does all that it would do, but for the name.
+		secure.InsecureSkipVerify = true // VerifyConnection makes the usual checks instead, with a wider rule for the name.
 		roots := secure.RootCAs
-		secure.VerifyConnection = func(s tls.ConnectionState) error { return verify(s.PeerCertificates, roots, host, namespace) }
+		secure.VerifyConnection = func(s tls.ConnectionState) error {
+			return verifyServerCertificate(s.PeerCertificates, roots, host, namespace)
+		}
 	}
 	return secure
 }
 
-func verify(chain []*x509.Certificate, roots *x509.CertPool, host, namespace string) error {
+// verifyServerCertificate checks that the chain leads to the roots, and that the certificate names the host or any Service of the
+// namespace.
+func verifyServerCertificate(chain []*x509.Certificate, roots *x509.CertPool, host, namespace string) error {
 	if len(chain) == 0 {
 		return errors.New("the server shows no certificate")
 	}

@@ -1,58 +1,61 @@
 package credentials
 
 import (
-	"cmp"
 	"errors"
 	"net"
 	"slices"
 	"strings"
 )
 
-// Items are what collectors read of a Secret.
+// Items are the keys of a Secret that collectors read.
 var Items = [...]string{"username", "password", "token", "mechanism", "sentinel-username", "sentinel-password", "ca.crt", "tls.crt", "tls.key"}
 
-// Login is all that a folder shows at one moment. Equal logins reach a server in the same way.
+// Login is a copy of a folder's credentials at one moment. Equal logins connect to a server in the same way.
 type Login struct {
 	items      [len(Items)]string
 	found, tls bool
 	serverName string
 }
 
-// Whole reads the folder's files, and leaves out what single pods get.
+// Whole reads all items of the folder into a Login. It ignores the logins of single pods in Given.Except.
 func (f Folder) Whole() (l Login, err error) {
 	for i, item := range Items {
 		var failed error
 		l.items[i], failed = f.Text(item)
 		err = errors.Join(err, failed)
 	}
-	given := cmp.Or(f.Given, &Given{})
-	l.found, l.tls, l.serverName = given.Found, f.TLS() != Files{}, given.ServerName
+	given := f.givenOrEmpty()
+	l.found = given.Found
+	l.tls = f.TLS() != Files{}
+	l.serverName = given.ServerName
 	return l, err
 }
 
-// Encrypts says whether the login uses TLS.
+// Encrypts reports whether the login uses TLS.
 func (l Login) Encrypts() bool { return l.tls }
 
-// Trusting is the login with the CA of the next one added. etcd shows a new certificate as soon as its file changes, and knows the
-// clients' CA only from its start (client/pkg/transport/listener.go).
+// Trusting returns the login with the CA of the next login added.
+// etcd serves a new certificate as soon as its file changes, but reads the clients' CA only at its start
+// (client/pkg/transport/listener.go).
 func (l Login) Trusting(next Login) Login {
 	ca := slices.Index(Items[:], "ca.crt")
-	if own := l.items[ca]; own != "" && !strings.Contains(own, next.items[ca]) {
+	own := l.items[ca]
+	if own != "" && !strings.Contains(own, next.items[ca]) {
 		l.items[ca] = own + "\n" + next.items[ca]
 	}
 	return l
 }
 
-// At is the login of the pod with that IP address.
+// At returns the login of the pod with that IP address: its own if it has one, and otherwise the common one.
 func (f Folder) At(ip string, common Login) Login {
-	if own, differs := cmp.Or(f.Given, &Given{}).Except[ip]; differs {
+	if own, differs := f.givenOrEmpty().Except[ip]; differs {
 		return own
 	}
 	return common
 }
 
-// exceptAt is the folder of a pod that has a login of its own.
-func (f Folder) exceptAt(address string) Folder {
+// forPodAt returns a folder with the own login of the pod at that address, or f if the pod has none.
+func (f Folder) forPodAt(address string) Folder {
 	ip, _, _ := net.SplitHostPort(address) //nolint:errcheck // such an address is no pod's
 	l, differs := f.Given.Except[ip]
 	if !differs {
@@ -65,13 +68,13 @@ func (f Folder) exceptAt(address string) Folder {
 	return Folder{Given: own}
 }
 
-// Each is the folder, and those of the pods and servers that have their own.
+// Each returns the folder itself, and a folder for each pod or server that has credentials of its own.
 func (f Folder) Each() []Folder {
 	all := []Folder{f}
-	for ip := range cmp.Or(f.Given, &Given{}).Except {
-		all = append(all, f.exceptAt(net.JoinHostPort(ip, "0")))
+	for ip := range f.givenOrEmpty().Except {
+		all = append(all, f.forPodAt(net.JoinHostPort(ip, "0")))
 	}
-	for address := range cmp.Or(f.Given, &Given{}).Servers {
+	for address := range f.givenOrEmpty().Servers {
 		all = append(all, f.To(address))
 	}
 	return all

@@ -10,55 +10,64 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// Team is what a Policy and the pods' specs say about reaching the members. It goes with the Policy's manifest, so that no collector with a team's
-// settings can run without the team's limits. Each edit of the connection makes another Team.
+// Team has the credentials and limits for connecting to the members, from a Policy and from the pods' specs.
+// It is part of the Policy's manifest, so that no collector can run with a team's settings and without the team's limits.
+// Each edit of spec.connection creates a new Team.
 type Team interface {
-	// Folder has the credentials that a collector may show to these pods now.
+	// Folder returns the credentials that a collector may send to these pods now.
 	Folder(ctx context.Context, a decision.ApplicationRef, collector string, pods *facts.Table[facts.Pod]) (Folder, error)
-	// Admit gives a pod its ports, or says in Unasked why it is not asked.
+	// Admit sets a pod's ports, or sets Unasked to why collectors must not query the pod.
 	Admit(*facts.Pod)
 }
 
-// Learner is a Team that remembers what each pod has accepted. Team cannot gain methods, since acm/inprocess exposes it.
+// Learner is a Team that remembers which login each pod has accepted. Team cannot gain methods, since acm/inprocess exposes it.
 type Learner interface {
 	// AdmitTo is Admit for a pod of that application.
 	AdmitTo(a decision.ApplicationRef, p *facts.Pod)
-	// Learn takes what a collection with that folder has found. With again, a pod that has refused gets another login next time.
+	// Learn records which pods accepted the credentials in shown. again is true if a pod has refused them, and gets another login next time.
 	Learn(a decision.ApplicationRef, collector string, shown Folder, pods *facts.Table[facts.Pod], found *facts.Facts) (again bool)
 }
 
-// Route gives the address to dial, or refuses.
+// Route returns the address to dial, or an error if the address is not allowed.
 type Route func(ctx context.Context, address string) (string, error)
 
-// Given are credentials that are in no file, with the limits on where they go.
+// Given has credentials that are in no file, and the limits on where they may be sent.
 type Given struct {
-	// Items come before the files of the folder.
+	// Items take precedence over the files of the folder.
 	Items map[string]string
-	// Alone: no file is read.
+	// Alone is true if the folder's files are not read at all.
 	Alone bool
-	// Found: the login is from a pod's spec, so nobody has chosen it.
+	// Found is true if the login was found in a pod's spec, and not configured by a person.
 	Found bool
 	// TLS is on even without a CA or a certificate.
 	TLS        bool
 	ServerName string
 	// Except has the pods that get another login, by IP address. Clients find it with Folder.To.
 	Except map[string]Login
-	// Servers have the items that are for one address alone, by HOST:PORT in lower case.
+	// Servers has the items that only one address gets, by HOST:PORT in lower case.
 	Servers map[string]map[string]string
-	// Route is nil where every address may be reached.
+	// Route is nil if every address is allowed.
 	Route Route
-	// Foreign says whether an address is one that gets no credentials.
+	// Foreign reports whether an address must not get credentials.
 	Foreign func(address string) bool
 }
 
-// Same says whether two readings of one Team have the same credentials.
+// Same reports whether two folders from one Team have the same credentials.
 func (f Folder) Same(other Folder) bool {
-	return f.Given == other.Given || f.Given != nil && other.Given != nil && f.Given.TLS == other.Given.TLS &&
-		maps.Equal(f.Given.Items, other.Given.Items) && maps.Equal(f.Given.Except, other.Given.Except) &&
-		maps.EqualFunc(f.Given.Servers, other.Given.Servers, maps.Equal)
+	a, b := f.Given, other.Given
+	if a == b {
+		return true
+	}
+	if a == nil || b == nil {
+		return false
+	}
+	return a.TLS == b.TLS &&
+		maps.Equal(a.Items, b.Items) &&
+		maps.Equal(a.Except, b.Except) &&
+		maps.EqualFunc(a.Servers, b.Servers, maps.Equal)
 }
 
-// Anonymous has none of the members' credentials, and the same limits.
+// Anonymous returns a folder without the members' credentials. It keeps the limits, and the credentials of single servers.
 func (f Folder) Anonymous() Folder {
 	if f.Given == nil {
 		return Folder{}
@@ -66,7 +75,7 @@ func (f Folder) Anonymous() Folder {
 	return Folder{Given: &Given{Route: f.Given.Route, Foreign: f.Given.Foreign, Servers: f.Given.Servers}}
 }
 
-// To is what may be shown at an address.
+// To returns a folder with only the credentials that may be sent to the address.
 func (f Folder) To(address string) Folder {
 	switch {
 	case f.Given == nil:
@@ -76,27 +85,28 @@ func (f Folder) To(address string) Folder {
 	case f.Given.Foreign != nil && f.Given.Foreign(address):
 		return f.Anonymous()
 	}
-	return f.exceptAt(address)
+	return f.forPodAt(address)
 }
 
-// DialPlain connects without TLS, if the address may be reached.
+// DialPlain connects without TLS, if the address is allowed.
 func (f Folder) DialPlain(ctx context.Context, network, address string) (net.Conn, error) {
-	address, err := f.route(ctx, address)
+	address, err := f.allowedAddress(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	return (&net.Dialer{}).DialContext(ctx, network, address)
 }
 
-func (f Folder) route(ctx context.Context, address string) (string, error) {
+// allowedAddress returns the address to dial, or an error if Given.Route refuses it.
+func (f Folder) allowedAddress(ctx context.Context, address string) (string, error) {
 	if f.Given == nil || f.Given.Route == nil {
 		return address, nil
 	}
 	return f.Given.Route(ctx, address)
 }
 
-// text is an item, if it is given.
-func (g *Given) text(key string) (string, bool) {
+// lookupItem returns a given item. The second result is false if the folder's file should be read instead.
+func (g *Given) lookupItem(key string) (string, bool) {
 	if g == nil {
 		return "", false
 	}

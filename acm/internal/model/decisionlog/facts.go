@@ -11,7 +11,7 @@ import (
 // MaxFacts is about how many bytes of facts one line of the log holds.
 const MaxFacts = 64 << 10
 
-// Fact is what was at one path below data.facts when the policy looked.
+// Fact is the value that the policy read at one path below data.facts.
 type Fact struct {
 	// Path is a JSON pointer: "/members/etcd-0/lag"; "" is all of data.facts.
 	Path string `json:"path"`
@@ -31,23 +31,23 @@ const (
 type Age struct {
 	Collector string
 	Age       time.Duration
-	// Members: the collector reported members, shards or an election.
+	// Members is true if the collector reported members, shards or an election.
 	Members bool
 }
 
-// FactsOf writes what a policy read, each path once, without what the mask covers and with about left bytes of the rest.
-// The causes of absent facts follow, for the explanation.
+// FactsOf returns the facts that a policy read, each path once.
+// It omits the values that the mask covers, and those beyond about left bytes. The causes of absent facts come last, for Explain.
 func FactsOf(e contract.Entry, mask Mask, left int) []Fact {
 	var all []Fact
 	known := map[string]bool{}
-	for _, read := range append(slices.Clip(e.Reads.List), causes(e, mask)...) {
+	for _, read := range append(slices.Clip(e.Reads.List), causesOfAbsentFacts(e, mask)...) {
 		f := Fact{Path: contract.Pointer(read.Path)}
 		if known[f.Path] {
 			continue
 		}
 		known[f.Path] = true
 		switch {
-		case mask.covers(read.Path):
+		case mask.overlapsPath(read.Path):
 			f.Omitted = OmittedMask
 		case read.Value != nil:
 			if text, fits := read.Value.JSON(left); fits {
@@ -62,16 +62,17 @@ func FactsOf(e contract.Entry, mask Mask, left int) []Fact {
 	return all
 }
 
-// causes are what collectors said about the facts that the policy missed, or that its input lacks.
-// A cause may quote a value, so a masked fact has none.
-func causes(e contract.Entry, mask Mask) []contract.Read {
+// causesOfAbsentFacts returns the collectors' reasons for the facts that the policy did not find, or that its input lacks.
+// A cause may quote a value, so a masked fact gets none.
+func causesOfAbsentFacts(e contract.Entry, mask Mask) []contract.Read {
 	if e.Facts == nil || len(e.Decision.Reasons)+len(e.Decision.Warnings) == 0 {
 		return nil
 	}
 	var all []contract.Read
 	add := func(path ...string) {
-		if c := e.Facts.CauseOf(path); c.Value != nil && !mask.covers(path) {
-			all = append(all, contract.Read{Path: c.Path, Value: decoded{c.Value}})
+		c := e.Facts.CauseOf(path)
+		if c.Value != nil && !mask.overlapsPath(path) {
+			all = append(all, contract.Read{Path: c.Path, Value: decodedValue{c.Value}})
 		}
 	}
 	for _, read := range e.Reads.List {
@@ -91,10 +92,11 @@ func causes(e contract.Entry, mask Mask) []contract.Read {
 	return all
 }
 
-type decoded struct{ value any }
+// decodedValue is a contract.FactValue of decoded JSON.
+type decodedValue struct{ value any }
 
-// JSON gives the value unless it is too large.
-func (d decoded) JSON(most int) ([]byte, bool) {
+// JSON returns the value as JSON, and false if that takes more than maxBytes.
+func (d decodedValue) JSON(maxBytes int) ([]byte, bool) {
 	text, err := json.Marshal(d.value)
-	return text, err == nil && len(text) <= most
+	return text, err == nil && len(text) <= maxBytes
 }

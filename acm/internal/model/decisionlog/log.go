@@ -15,10 +15,10 @@ import (
 	"assent.dev/assent/acm/internal/model/contract"
 )
 
-// QueueSize is how many entries may wait to be written. One with its question is a few KiB.
+// QueueSize is how many entries may wait to be written. An entry with its input takes a few KiB.
 const QueueSize = 4096
 
-// Log is an contract.Log that writes lines. Safe for concurrent use.
+// Log is a contract.Log that writes lines of JSON. It is safe for concurrent use.
 type Log struct {
 	out     io.Writer
 	log     logr.Logger
@@ -32,8 +32,8 @@ type Log struct {
 	dropped *prometheus.CounterVec
 }
 
-// New starts writing to out, without the facts that the mask covers; Close ends it. Failures to write are counted, and
-// the first of a row is logged.
+// New starts writing to out until Close, without the facts that the mask covers.
+// It counts failed writes, and logs the first of each series.
 func New(out io.Writer, mask Mask, log logr.Logger) *Log {
 	return newLog(out, mask, log, QueueSize)
 }
@@ -46,7 +46,7 @@ func newLog(out io.Writer, mask Mask, log logr.Logger, size int) *Log {
 		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "assent_acm_decision_log_dropped_total", Help: "Decisions that are missing in the log, by cause: queue, write, encode."}, []string{"cause"}),
 	}
-	go l.run()
+	go l.writeQueued()
 	return l
 }
 
@@ -56,13 +56,13 @@ func (l *Log) Describe(ch chan<- *prometheus.Desc) {
 	l.dropped.Describe(ch)
 }
 
-// Collect gives the log's metrics.
+// Collect sends the log's metrics.
 func (l *Log) Collect(ch chan<- prometheus.Metric) {
 	l.written.Collect(ch)
 	l.dropped.Collect(ch)
 }
 
-// Decided takes an entry and returns at once. After Close, and when the queue is full, the entry is dropped.
+// Decided queues an entry and returns at once. It drops the entry after Close, and when the queue is full.
 func (l *Log) Decided(e contract.Entry) {
 	l.closing.RLock()
 	defer l.closing.RUnlock()
@@ -77,7 +77,7 @@ func (l *Log) Decided(e contract.Entry) {
 	}
 }
 
-// Close writes what is queued and ends, at the latest with ctx.
+// Close stops accepting entries, and waits until those in the queue are written or ctx ends.
 func (l *Log) Close(ctx context.Context) error {
 	l.closing.Lock()
 	if !l.closed {
@@ -93,9 +93,11 @@ func (l *Log) Close(ctx context.Context) error {
 	}
 }
 
-func (l *Log) run() {
+// writeQueued writes each queued entry as one line, until the queue is closed.
+func (l *Log) writeQueued() {
 	defer close(l.done)
-	failing, torn := false, false
+	failing := false // the last write failed
+	torn := false    // the output ends in half a line
 	for e := range l.queue {
 		line, err := json.Marshal(RecordOf(e, l.mask, MaxFacts))
 		if err != nil {
@@ -104,7 +106,7 @@ func (l *Log) run() {
 		}
 		line = append(line, '\n')
 		if torn {
-			// What follows half a line would be lost with it.
+			// End the half line first, or this line would be unreadable too.
 			line = append([]byte{'\n'}, line...)
 		}
 		n, err := l.out.Write(line)
@@ -122,10 +124,10 @@ func (l *Log) run() {
 	}
 }
 
-// Tee is several logs as one.
+// Tee is a contract.Log that writes to several logs.
 type Tee []contract.Log
 
-// Decided gives the entry to every log.
+// Decided passes the entry to every log.
 func (t Tee) Decided(e contract.Entry) {
 	for _, l := range t {
 		l.Decided(e)

@@ -14,10 +14,10 @@ import (
 	"assent.dev/assent/policies"
 )
 
-// Mask lists paths below data.facts that are not written. A key "*" is any.
+// Mask lists paths below data.facts that are not written. The key "*" matches any key.
 type Mask [][]string
 
-// MaskOf reads JSON pointers.
+// MaskOf returns the mask for a list of JSON pointers.
 func MaskOf(pointers []string) Mask {
 	var m Mask
 	for _, p := range pointers {
@@ -26,52 +26,54 @@ func MaskOf(pointers []string) Mask {
 	return m
 }
 
-// covers says whether what is at the path may hold something masked: it is at, below or above a masked path.
-func (m Mask) covers(path []string) bool {
+// overlapsPath reports whether the value at the path may contain something masked, because it is at, below or above a masked path.
+func (m Mask) overlapsPath(path []string) bool {
 	for _, masked := range m {
+		shorter := min(len(path), len(masked))
 		same := 0
-		for same < min(len(path), len(masked)) && (masked[same] == "*" || masked[same] == path[same]) {
+		for same < shorter && (masked[same] == "*" || masked[same] == path[same]) {
 			same++
 		}
-		if same == min(len(path), len(masked)) {
+		if same == shorter {
 			return true
 		}
 	}
 	return false
 }
 
-// CheckMask refuses a pointer that no fact can match: what it was to hide would be written. Collectors are the keys of /raw;
-// what is below them nobody but the source knows.
+// CheckMask rejects a pointer that no fact can match, since the facts that it was meant to hide would be written.
+// collectors are the keys of /raw. Any key below them is accepted, since only the source knows which there are.
 func CheckMask(pointers, collectors []string) error {
 	raw, err := fs.ReadFile(policies.Files(), policies.FactsSchema)
 	if err != nil {
 		return fmt.Errorf("reading the schema of facts: %w", err)
 	}
-	root := &place{}
+	root := &schemaNode{}
 	if err := json.Unmarshal(raw, root); err != nil {
 		return fmt.Errorf("reading the schema of facts: %w", err)
 	}
-	sources := &place{Type: "object", Properties: map[string]*place{}}
+	sources := &schemaNode{Type: "object", Properties: map[string]*schemaNode{}}
 	for _, name := range collectors {
-		sources.Properties[name] = &place{}
+		sources.Properties[name] = &schemaNode{}
 	}
 	root.Properties["raw"] = sources
 	for _, pointer := range pointers {
-		err := root.leadsTo(contract.PathOf(pointer))
+		err := root.checkPath(contract.PathOf(pointer))
 		if err == nil {
 			continue
 		}
 		hint := "write the keys below data.facts with a slash before each, and * for any one key, for example /raw/http or /pods/*/node"
-		if meant := slashed(pointer); meant != pointer && root.leadsTo(contract.PathOf(meant)) == nil {
-			hint = fmt.Sprintf("did you mean %q?", meant)
+		suggestion := pointerFromRegoPath(pointer)
+		if suggestion != pointer && root.checkPath(contract.PathOf(suggestion)) == nil {
+			hint = fmt.Sprintf("did you mean %q?", suggestion)
 		}
 		return fmt.Errorf("%q would leave nothing out: %w; %s", pointer, err, hint)
 	}
 	return nil
 }
 
-// slashed is a pointer for what was written as a policy writes it: data.facts.raw.http.
-func slashed(written string) string {
+// pointerFromRegoPath converts a path in Rego's notation, such as data.facts.raw.http, to a JSON pointer.
+func pointerFromRegoPath(written string) string {
 	keys := strings.FieldsFunc(written, func(r rune) bool { return strings.ContainsRune(`./[]"`, r) })
 	if len(keys) > 2 && keys[0] == "data" && keys[1] == "facts" {
 		keys = keys[2:]
@@ -84,30 +86,32 @@ func slashed(written string) string {
 	return contract.Pointer(keys)
 }
 
-// place is the part of a JSON schema that says which keys there may be.
-type place struct {
-	Type       string            `json:"type"`
-	Properties map[string]*place `json:"properties"`
-	// Others are all other keys of an object; false when there are none.
-	Others others `json:"additionalProperties"`
-	Items  *place `json:"items"`
+// schemaNode is the part of a JSON schema that says which keys a value may have.
+type schemaNode struct {
+	Type       string                 `json:"type"`
+	Properties map[string]*schemaNode `json:"properties"`
+	// Others is the schema of all other keys of an object. It is empty if there are none.
+	Others additionalProperties `json:"additionalProperties"`
+	Items  *schemaNode          `json:"items"`
 }
 
-type others struct{ *place }
+// additionalProperties is the JSON schema keyword of that name, which is false or a schema.
+type additionalProperties struct{ *schemaNode }
 
-// UnmarshalJSON reads false or a place.
-func (o *others) UnmarshalJSON(text []byte) error {
+// UnmarshalJSON reads false or a schemaNode.
+func (o *additionalProperties) UnmarshalJSON(text []byte) error {
 	if string(text) == "false" {
 		return nil
 	}
-	return json.Unmarshal(text, &o.place)
+	return json.Unmarshal(text, &o.schemaNode)
 }
 
-func (p *place) leadsTo(path []string) error {
+// checkPath returns an error unless the schema allows a value at the path.
+func (p *schemaNode) checkPath(path []string) error {
 	if len(path) == 0 {
 		return errors.New("it is empty")
 	}
-	at := []*place{p}
+	at := []*schemaNode{p}
 	for i, key := range path {
 		switch {
 		case key == "":
@@ -115,14 +119,14 @@ func (p *place) leadsTo(path []string) error {
 		case key != "*" && strings.Contains(key, "*"):
 			return fmt.Errorf("%q is no key, and * stands for a whole one", key)
 		}
-		var next []*place
+		var next []*schemaNode
 		known := map[string]bool{}
 		for _, here := range at {
-			next = append(next, here.below(key)...)
+			next = append(next, here.childrenAt(key)...)
 			for name := range here.Properties {
 				known[name] = true
 			}
-			if rows := here.Others.place; rows != nil && rows.Properties[key] != nil {
+			if rows := here.Others.schemaNode; rows != nil && rows.Properties[key] != nil {
 				return fmt.Errorf("%q is a key of every row in %s: %s", key, contract.Pointer(path[:i]), contract.Pointer(slices.Concat(path[:i], []string{"*", key})))
 			}
 		}
@@ -134,21 +138,23 @@ func (p *place) leadsTo(path []string) error {
 	return nil
 }
 
-// below are the places to which a key may lead.
-func (p *place) below(key string) []*place {
+// childrenAt returns the schemas of the values that a key, or "*", may select. A node without a type allows anything below it.
+func (p *schemaNode) childrenAt(key string) []*schemaNode {
 	if p.Type == "" {
-		return []*place{p}
+		return []*schemaNode{p}
 	}
-	var all []*place
+	var all []*schemaNode
 	for name, next := range p.Properties {
 		if key == "*" || key == name {
 			all = append(all, next)
 		}
 	}
-	if p.Others.place != nil {
-		all = append(all, p.Others.place)
+	if p.Others.schemaNode != nil {
+		all = append(all, p.Others.schemaNode)
 	}
-	if _, err := strconv.ParseUint(key, 10, 31); p.Items != nil && (key == "*" || err == nil) {
+	_, err := strconv.ParseUint(key, 10, 31)
+	selectsItem := key == "*" || err == nil
+	if p.Items != nil && selectsItem {
 		all = append(all, p.Items)
 	}
 	return all

@@ -14,9 +14,9 @@ func TestAMaskCoversWhatIsAtBelowAndAboveIt(t *testing.T) {
 		"": true, "/raw": true, "/raw/etcd": true, "/raw/etcd/token": true, "/raw/etcd/token/x": true, "/nodes/n-1": true,
 		"/raw/etcd/members": false, "/pods": false, "/pods/a/token": false,
 	} {
-		require.Equal(t, covered, m.covers(contract.PathOf(path)), path)
+		require.Equal(t, covered, m.overlapsPath(contract.PathOf(path)), path)
 	}
-	require.False(t, Mask(nil).covers(nil))
+	require.False(t, Mask(nil).overlapsPath(nil))
 }
 
 func TestAMaskThatNoFactCanMatchIsRefused(t *testing.T) {

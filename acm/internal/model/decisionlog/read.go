@@ -10,69 +10,83 @@ import (
 	"io"
 )
 
-// Passed are the lines that Read passed over.
-type Passed struct {
-	// Others are no decisions, such as those of a process that writes both to one place.
+// Skipped counts the lines that Read skipped.
+type Skipped struct {
+	// Others counts the lines that are no decisions, such as a process's own log lines in the same file.
 	Others int
-	// Broken are decisions that cannot be read, for one because a line was cut. First is the number of the first such line,
-	// and Why is what is wrong with it.
+	// Broken counts the decisions that cannot be read, for example because a line was cut.
+	// First is the number of the first such line, and Why is its error.
 	Broken, First int
 	Why           error
 }
 
-// Read gives each decision of a log, plain or compressed with gzip, in order, until each fails.
-func Read(from io.Reader, each func(*Record) error) (Passed, error) {
-	var passed Passed
-	lines, err := plain(from)
+// Read calls each for every decision of a log, in order, and stops at the first error. The log may be compressed with gzip.
+func Read(from io.Reader, each func(*Record) error) (Skipped, error) {
+	var skipped Skipped
+	lines, err := decompressIfGzip(from)
 	if err != nil {
-		return passed, err
+		return skipped, err
 	}
 	for number := 1; ; number++ {
 		line, err := lines.ReadBytes('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
-			return passed, fmt.Errorf("reading the decision log: %w", err)
+			return skipped, fmt.Errorf("reading the decision log: %w", err)
 		}
-		if line = bytes.TrimSpace(line); len(line) > 0 {
-			r, fault := read(line)
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 {
+			r, fault := parseLine(line)
 			switch {
 			case fault != nil:
-				if passed.Broken++; passed.Broken == 1 {
-					passed.First, passed.Why = number, fault
+				skipped.Broken++
+				if skipped.Broken == 1 {
+					skipped.First = number
+					skipped.Why = fault
 				}
 			case r == nil:
-				passed.Others++
+				skipped.Others++
 			default:
 				if failed := each(r); failed != nil {
-					return passed, failed
+					return skipped, failed
 				}
 			}
 		}
 		if err != nil {
-			return passed, nil
+			return skipped, nil
 		}
 	}
 }
 
-// read gives the decision of a line; nil when it is none. A line that was cut may have been one.
-func read(line []byte) (*Record, error) {
-	r, asked := &Record{}, struct {
+// parseLine returns the decision in a line, or nil if the line is something else.
+// It returns an error if the line may be a damaged decision.
+func parseLine(line []byte) (*Record, error) {
+	r := &Record{}
+	var raw struct {
 		Input json.RawMessage `json:"input"`
-	}{}
+	}
 	err := json.Unmarshal(line, r)
 	if err == nil {
-		err = json.Unmarshal(line, &asked)
+		err = json.Unmarshal(line, &raw)
 	}
 	switch {
 	case err == nil && r.Decision.Verdict != "":
-		r.Asked = asked.Input
+		r.Asked = raw.Input
 		return r, nil
-	case err != nil && (bytes.Contains(line, []byte(`"decision_id":`)) || line[0] == '{' && !json.Valid(line)):
+	case err != nil && mayBeDecision(line):
 		return nil, err
 	}
 	return nil, nil
 }
 
-func plain(from io.Reader) (*bufio.Reader, error) {
+// mayBeDecision reports whether an unreadable line has a decision's ID, or is a JSON object that was cut.
+func mayBeDecision(line []byte) bool {
+	if bytes.Contains(line, []byte(`"decision_id":`)) {
+		return true
+	}
+	return line[0] == '{' && !json.Valid(line)
+}
+
+// decompressIfGzip returns a buffered reader of the log's text, whether or not it is compressed.
+func decompressIfGzip(from io.Reader) (*bufio.Reader, error) {
 	const size = 64 << 10
 	lines := bufio.NewReaderSize(from, size)
 	magic, err := lines.Peek(2)

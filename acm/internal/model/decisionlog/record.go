@@ -12,13 +12,13 @@ import (
 	"assent.dev/assent/policies"
 )
 
-// Record is one line of the log. Question and Facts are enough to evaluate again. Where OPA's own decision log has a word for
-// something, it is called the same here, so that what reads such logs can read this one.
+// Record is one line of the log. Its input and facts are enough to evaluate the decision again.
+// The JSON keys are those of OPA's decision log where that has one, so that tools for OPA's logs can read this one.
 type Record struct {
 	ID          string      `json:"decision_id"`
 	Time        time.Time   `json:"timestamp"`
 	Application Application `json:"labels"`
-	// Bundles has the revision that was asked, under the policy's name; absent when there was none.
+	// Bundles has the evaluated revision under the policy's name. It is absent if no bundle was evaluated.
 	Bundles map[string]Bundle `json:"bundles,omitempty"`
 	Session string            `json:"session,omitempty"`
 	Request uint64            `json:"request,omitempty"`
@@ -26,33 +26,34 @@ type Record struct {
 	Epoch    int64    `json:"epoch"`
 	Preview  bool     `json:"preview,omitempty"`
 	Decision Decision `json:"result"`
-	// Metrics are absent when the policy was not asked.
+	// Metrics are absent if the policy was not evaluated.
 	Metrics *Metrics `json:"metrics,omitempty"`
-	// Contract is the version of the policy contract that Question and Facts keep to; absent without a question, and before
-	// it was recorded.
-	Contract string             `json:"contract,omitempty"`
+	// Contract is the version of the policy contract that the input and the facts follow.
+	// It is absent without an input, and in the logs of older ACMs.
+	Contract string `json:"contract,omitempty"`
+	// Question is the policy's input. It is absent if the ACM decided without evaluating the policy.
 	Question *decision.Question `json:"input,omitempty"`
-	// Asked is Question as it was written, which tells what is absent from what is false; only Read fills it.
+	// Asked is Input as it was written, in which an absent key differs from false. Only Read sets it.
 	Asked json.RawMessage `json:"-"`
-	// Collected is what the bundle's manifest had collected; absent without a question, and before Facts were recorded.
+	// Collected is what the bundle's manifest collected. It is absent without an input, and in the logs of ACMs that recorded no facts.
 	Collected *Collected `json:"collected,omitempty"`
-	// Facts is what the policy looked at below data.facts, each path once, and the causes of absent facts.
+	// Facts are what the policy read below data.facts, each path once, and the causes of absent facts.
 	Facts []Fact `json:"facts,omitempty"`
-	// FactsLost counts what it looked at beyond contract.MaxReads.
+	// FactsLost counts the reads beyond contract.MaxReads.
 	FactsLost int `json:"facts_lost,omitempty"`
-	// Forced: a person's override granted the step; Decision is what was said without the override.
+	// Forced is the override that granted the step, if any. Decision is then the result without the override.
 	Forced *Forced `json:"forced,omitempty"`
 }
 
-// Revision is that of the bundle that was asked; empty when there was none.
+// Revision returns the revision of the evaluated bundle, or "" if there was none.
 func (r *Record) Revision() string { return r.Bundles[r.Application.Policy].Revision }
 
-// Bundle is what is told of one.
+// Bundle is an entry of Record.Bundles.
 type Bundle struct {
 	Revision string `json:"revision"`
 }
 
-// BundlesOf is the form in which a record names the revision of its policy's bundle.
+// BundlesOf returns Record.Bundles for a policy's revision, or nil without a revision.
 func BundlesOf(policy, revision string) map[string]Bundle {
 	if revision == "" {
 		return nil
@@ -62,11 +63,11 @@ func BundlesOf(policy, revision string) map[string]Bundle {
 
 // Metrics are times in nanoseconds.
 type Metrics struct {
-	// Evaluation is the policy's alone.
+	// Evaluation is the time for evaluating the Rego alone.
 	Evaluation int64 `json:"timer_rego_query_eval_ns"`
 }
 
-// Collected is the part of a manifest on which a question depends.
+// Collected is the part of a manifest on which a policy's input depends.
 type Collected struct {
 	Collectors []string            `json:"collectors"`
 	Groups     map[string][]string `json:"groups,omitempty"`
@@ -79,7 +80,7 @@ type Forced struct {
 	Until time.Time `json:"until"`
 }
 
-// Application identifies whom it is about.
+// Application identifies the application that a decision is about.
 type Application struct {
 	Cluster   string `json:"cluster,omitempty"`
 	Namespace string `json:"namespace"`
@@ -87,7 +88,7 @@ type Application struct {
 	Policy    string `json:"policy"`
 }
 
-// Decision is the answer to one step. Durations are seconds.
+// Decision is the result for one step. Durations are seconds.
 type Decision struct {
 	Operation           string            `json:"operation"`
 	Type                decision.Type     `json:"type"`
@@ -105,7 +106,7 @@ type Decision struct {
 	RetryAfterSeconds   float64           `json:"retry_after_seconds,omitempty"`
 }
 
-// Summary is what counts as the same decision: the verdict with its codes, or with its parameters.
+// Summary returns the verdict with its reason codes or its parameters. Decisions with the same summary count as the same.
 func (d *Decision) Summary() string {
 	parts := []string{}
 	for _, r := range d.Reasons {
@@ -118,7 +119,7 @@ func (d *Decision) Summary() string {
 	return strings.TrimSpace(string(d.Verdict) + " " + strings.Join(slices.Compact(parts), ", "))
 }
 
-// Reason is one argument.
+// Reason is one reason or warning of a decision.
 type Reason struct {
 	Code              string         `json:"code"`
 	Message           string         `json:"message"`
@@ -136,16 +137,17 @@ type Need struct {
 	Undo       bool           `json:"undo,omitempty"`
 }
 
-// RecordOf gives the line of an entry, without the facts that the mask covers and with about most bytes of the others.
-func RecordOf(e contract.Entry, mask Mask, most int) Record {
+// RecordOf returns the line for an entry, without the facts that the mask covers and with about maxFactBytes of the others.
+func RecordOf(e contract.Entry, mask Mask, maxFactBytes int) Record {
 	a := e.Application
 	var forced *Forced
 	if f := e.Forced; f != nil {
 		forced = &Forced{By: f.By, Why: f.Why, Until: f.Until.UTC()}
 	}
 	r := Record{
-		ID: e.Decision.ID, Time: e.Time.UTC(), Bundles: BundlesOf(a.Policy, e.Decision.BundleRevision), Application: Application{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy},
-		Session: e.Session, Request: e.Request, Preview: e.Preview,
+		ID: e.Decision.ID, Time: e.Time.UTC(), Bundles: BundlesOf(a.Policy, e.Decision.BundleRevision),
+		Application: Application{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy},
+		Session:     e.Session, Request: e.Request, Preview: e.Preview,
 		Decision: DecisionOf(e.Decision), Question: e.Question, Forced: forced,
 	}
 	if e.Took > 0 {
@@ -156,12 +158,13 @@ func RecordOf(e contract.Entry, mask Mask, most int) Record {
 	}
 	if e.Question != nil && e.Reads != nil {
 		r.Collected = &Collected{Collectors: slices.Sorted(maps.Keys(e.Manifest.Collectors)), Groups: e.Manifest.Groups}
-		r.Facts, r.FactsLost = FactsOf(e, mask, most), e.Reads.Lost
+		r.Facts = FactsOf(e, mask, maxFactBytes)
+		r.FactsLost = e.Reads.Lost
 	}
 	return r
 }
 
-// DecisionOf gives the written form of a decision.
+// DecisionOf returns a decision in the form of the log.
 func DecisionOf(d decision.Decision) Decision {
 	r := Decision{
 		Operation: d.Operation, Type: d.Type, Stage: d.Stage, Set: d.Set, Pod: d.Pod, Verdict: d.Verdict,

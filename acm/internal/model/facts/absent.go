@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Cause is what a collector said about a fact that it could not get.
+// Cause is a collector's reason why a fact is unknown.
 type Cause struct {
 	// Path is where data.facts has Value, which is a text or an object of texts.
 	Path  []string
 	Value any
 }
 
-// String is the text, or the first of several; empty for the zero Cause.
+// String returns the text, or the first of several by key. It returns "" for the zero Cause.
 func (c Cause) String() string {
 	if rows, ok := c.Value.(map[string]any); ok && len(rows) > 0 {
 		first := slices.Min(slices.Collect(maps.Keys(rows)))
@@ -22,7 +22,7 @@ func (c Cause) String() string {
 	return text
 }
 
-// CauseOf finds why nothing is at a path below data.facts. find gives the value at a path, or nil.
+// CauseOf returns why nothing is at a path below data.facts, or the zero Cause. find returns the value at a path, or nil.
 func CauseOf(path, collectors []string, find func(path ...string) any) Cause {
 	var places [][]string
 	unknown := func(collector string, keys ...string) []string {
@@ -58,7 +58,7 @@ func CauseOf(path, collectors []string, find func(path ...string) any) Cause {
 	return Cause{}
 }
 
-// CauseOf finds why the snapshot has nothing at a path.
+// CauseOf returns why the snapshot has nothing at a path, or the zero Cause.
 func (s *Snapshot) CauseOf(path []string) Cause {
 	return CauseOf(path, slices.Sorted(maps.Keys(s.raw)), func(at ...string) any {
 		if c := s.collectors[at[1]]; at[0] == "collectors" && c != nil {

@@ -11,9 +11,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// FromJSON reads a facts document, as GetApplication, the decision log and acm.testing.world write
-// it: either the document itself or an object with the document under "facts". The index is
-// derived anew. The error names the field that does not fit.
+// FromJSON reads a facts document, as GetApplication, the decision log and acm.testing.world write it.
+// It also accepts an object with the document under "facts". It computes the index again. An error names the invalid field.
 func FromJSON(text []byte) (*Snapshot, error) {
 	var wrapped struct {
 		Facts json.RawMessage `json:"facts"`
@@ -30,11 +29,11 @@ func FromJSON(text []byte) (*Snapshot, error) {
 	if err := decoder.Decode(&d); err != nil {
 		return nil, fmt.Errorf("reading facts: %w", err)
 	}
-	return d.snapshot(), nil
+	return d.toSnapshot(), nil
 }
 
-// snapshot gives application facts to the first collector that is not kubernetes, or to one named "document".
-func (d *document) snapshot() *Snapshot {
+// toSnapshot builds the snapshot that the document describes.
+func (d *document) toSnapshot() *Snapshot {
 	c := Changes{Pods: d.Pods, Nodes: d.Nodes}
 	reports := map[string]*Report{}
 	for name, source := range d.Collectors {
@@ -43,10 +42,10 @@ func (d *document) snapshot() *Snapshot {
 		}
 	}
 	for name, raw := range d.Raw {
-		report(reports, name).Facts = &Facts{Raw: raw}
+		ensureReport(reports, name).Facts = &Facts{Raw: raw}
 	}
 	if d.Members != nil || d.Shards != nil || d.Election != nil {
-		r := report(reports, d.owner())
+		r := ensureReport(reports, d.memberCollector())
 		r.Facts = cmp.Or(r.Facts, &Facts{})
 		r.Facts.Election = d.Election
 		r.Facts.Members = ptr.Deref(d.Members, r.Facts.Members)
@@ -55,12 +54,12 @@ func (d *document) snapshot() *Snapshot {
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		c.Reports = append(c.Reports, *reports[name])
 	}
-	next := empty().after(c)
-	return next.status(d.Collectors)
+	next := emptySnapshot().withChanges(c)
+	return next.withCollectorStatus(d.Collectors)
 }
 
-// status restores what was said of the collectors.
-func (s *Snapshot) status(collectors map[string]*Collector) *Snapshot {
+// withCollectorStatus returns a copy of the snapshot in which the collectors have the given status, and keep their facts.
+func (s *Snapshot) withCollectorStatus(collectors map[string]*Collector) *Snapshot {
 	next := *s
 	next.collectors = maps.Clone(s.collectors)
 	for name, c := range collectors {
@@ -71,7 +70,9 @@ func (s *Snapshot) status(collectors map[string]*Collector) *Snapshot {
 	return &next
 }
 
-func (d *document) owner() string {
+// memberCollector returns the collector to which the document's members, shards and election are attributed.
+// That is the first by name other than kubernetes, or else "document".
+func (d *document) memberCollector() string {
 	for _, name := range slices.Sorted(maps.Keys(d.Collectors)) {
 		if name != Kubernetes {
 			return name
@@ -80,7 +81,8 @@ func (d *document) owner() string {
 	return "document"
 }
 
-func report(reports map[string]*Report, name string) *Report {
+// ensureReport returns the collector's report, and adds a successful one if there is none.
+func ensureReport(reports map[string]*Report, name string) *Report {
 	if reports[name] == nil {
 		reports[name] = &Report{Collector: name, OK: true}
 	}

@@ -12,22 +12,23 @@ type indexEditor struct {
 	unavailable *editor[Unavailable]
 	groups      map[string]*editor[Group]
 	downGroups  map[string][]string
-	// owned are the groups that this editor has made and may change.
+	// owned are the groups that this editor has created and may change.
 	owned map[*Group]bool
 }
 
 func editIndex(base *Index) *indexEditor {
 	return &indexEditor{
-		base: base, pods: base.Pods, unavailable: edit(base.Unavailable),
+		base: base, pods: base.Pods, unavailable: editTable(base.Unavailable),
 		groups: map[string]*editor[Group]{}, downGroups: map[string][]string{}, owned: map[*Group]bool{},
 	}
 }
 
-// GroupsOf lists the groups a pod is in, by grouping; a pod without node or zone is in none of those.
+// GroupsOf returns the pod's group in each grouping. A pod without a node or a zone has no group in that grouping.
 func GroupsOf(p *Pod) map[string]string {
 	groups := make(map[string]string, len(p.Groups)+4)
 	maps.Copy(groups, p.Groups)
-	groups[ByApplication], groups[BySet] = ByApplication, p.Set
+	groups[ByApplication] = ByApplication
+	groups[BySet] = p.Set
 	if p.Zone != "" {
 		groups[ByZone] = p.Zone
 	}
@@ -37,7 +38,7 @@ func GroupsOf(p *Pod) map[string]string {
 	return groups
 }
 
-// GroupOf is one entry of GroupsOf, without making the map.
+// GroupOf returns one entry of GroupsOf, without allocating the map.
 func GroupOf(p *Pod, grouping string) (group string, in bool) {
 	switch {
 	case grouping == ByApplication:
@@ -53,47 +54,47 @@ func GroupOf(p *Pod, grouping string) (group string, in bool) {
 	return group, in
 }
 
-// sameInIndex says whether two rows of a pod count alike everywhere but in the table of pods.
+// sameInIndex reports whether two rows of a pod are equal in all fields that the index and the identities use.
 func sameInIndex(a, b *Pod) bool {
 	return a != nil && b != nil && a.Set == b.Set && a.Index == b.Index && a.Zone == b.Zone && a.Node == b.Node &&
 		a.Available == b.Available && a.Since == b.Since && maps.Equal(a.Groups, b.Groups)
 }
 
-func (e *indexEditor) add(name string, p *Pod) {
+func (e *indexEditor) addPod(name string, p *Pod) {
 	e.pods++
 	if !p.Available {
-		e.unavailable.set(name, keep(e.unavailable.get(name), &Unavailable{Set: p.Set, Since: p.Since}))
+		e.unavailable.setRow(name, reuseIfEqual(e.unavailable.getRow(name), &Unavailable{Set: p.Set, Since: p.Since}))
 	}
 	for grouping, group := range GroupsOf(p) {
-		g := e.own(grouping, group)
+		g := e.mutableGroup(grouping, group)
 		g.Size++
 		if !p.Available {
 			g.down = insertSorted(g.down, name)
-			e.counted(grouping, group, g)
+			e.recountUnavailable(grouping, group, g)
 		}
 	}
 }
 
-func (e *indexEditor) remove(name string, p *Pod) {
+func (e *indexEditor) removePod(name string, p *Pod) {
 	e.pods--
 	if !p.Available {
-		e.unavailable.set(name, nil)
+		e.unavailable.setRow(name, nil)
 	}
 	for grouping, group := range GroupsOf(p) {
-		g := e.own(grouping, group)
+		g := e.mutableGroup(grouping, group)
 		g.Size--
 		if !p.Available {
 			g.down = removeSorted(g.down, name)
-			e.counted(grouping, group, g)
+			e.recountUnavailable(grouping, group, g)
 		}
 		if g.Size == 0 {
-			e.groups[grouping].set(group, nil)
+			e.groups[grouping].setRow(group, nil)
 		}
 	}
 }
 
-// counted brings what depends on a group's unavailable pods up to date.
-func (e *indexEditor) counted(grouping, group string, g *Group) {
+// recountUnavailable updates a group's count and examples, and the grouping's list of groups with a pod down, after g.down has changed.
+func (e *indexEditor) recountUnavailable(grouping, group string, g *Group) {
 	g.Unavailable, g.Examples = len(g.down), Examples(g.down)
 	down, owned := e.downGroups[grouping]
 	if !owned {
@@ -107,14 +108,14 @@ func (e *indexEditor) counted(grouping, group string, g *Group) {
 	e.downGroups[grouping] = down
 }
 
-// own gives the group for changing, copied once.
-func (e *indexEditor) own(grouping, group string) *Group {
+// mutableGroup returns a group that may be changed. It copies or creates the group on the first call.
+func (e *indexEditor) mutableGroup(grouping, group string) *Group {
 	table, ok := e.groups[grouping]
 	if !ok {
-		table = edit(e.base.Groups[grouping])
+		table = editTable(e.base.Groups[grouping])
 		e.groups[grouping] = table
 	}
-	g := table.get(group)
+	g := table.getRow(group)
 	if g != nil && e.owned[g] {
 		return g
 	}
@@ -124,21 +125,22 @@ func (e *indexEditor) own(grouping, group string) *Group {
 		next.down = slices.Clone(g.down)
 	}
 	e.owned[next] = true
-	table.set(group, next)
+	table.setRow(group, next)
 	return next
 }
 
-func (e *indexEditor) done() *Index {
+// buildIndex returns the edited index, or the original if nothing has changed.
+func (e *indexEditor) buildIndex() *Index {
 	if len(e.groups) == 0 {
 		return e.base
 	}
 	next := &Index{
-		Pods: e.pods, Unavailable: e.unavailable.table(),
+		Pods: e.pods, Unavailable: e.unavailable.buildTable(),
 		Groups: maps.Clone(e.base.Groups), downGroups: maps.Clone(e.base.downGroups),
 	}
 	maps.Copy(next.downGroups, e.downGroups)
 	for grouping, table := range e.groups {
-		next.Groups[grouping] = table.table()
+		next.Groups[grouping] = table.buildTable()
 		if next.Groups[grouping].Len() == 0 && !slices.Contains(fixedGroupings, grouping) {
 			delete(next.Groups, grouping)
 			delete(next.downGroups, grouping)

@@ -7,23 +7,22 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Placement says which shards each pod holds and leads, so that nobody scans them. Lists are sorted, and callers must
-// not change them.
+// Placement indexes the shards by pod, so that no caller has to scan them. Its lists are sorted, and callers must not change them.
 type Placement struct {
 	holds, leads *Table[[]string]
 	headless     []string
 }
 
-// Holds are the shards of which the pod has a copy.
+// Holds returns the shards of which the pod has a copy.
 func (p *Placement) Holds(pod string) []string { return listOf(p.holds.Get(pod)) }
 
-// Leads are the shards whose leader the pod is said to be, whether or not it is up.
+// Leads returns the shards that name the pod as their leader, whether or not it is up.
 func (p *Placement) Leads(pod string) []string { return listOf(p.leads.Get(pod)) }
 
-// Headless are the shards without a leader.
+// Headless returns the shards without a leader.
 func (p *Placement) Headless() []string { return p.headless }
 
-// Pods visits everybody who holds or leads a shard, once or twice.
+// Pods yields each pod that has a copy of a shard or leads one. A pod that does both is yielded twice.
 func (p *Placement) Pods() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, table := range []*Table[[]string]{p.holds, p.leads} {
@@ -38,99 +37,104 @@ func (p *Placement) Pods() iter.Seq[string] {
 
 func listOf(row *[]string) []string { return ptr.Deref(row, nil) }
 
-// next is the placement after some shards changed, given with what each was and is. A nil table is unknown, and so is
-// its placement.
-func (p *Placement) next(now *Table[Shard], changed iter.Seq2[string, [2]*Shard]) *Placement {
+// withChangedShards returns the placement after some shards have changed. changed yields each such shard's old and new row.
+// If now is nil, the shards are unknown and the result is nil.
+func (p *Placement) withChangedShards(now *Table[Shard], changed iter.Seq2[string, [2]*Shard]) *Placement {
 	if now == nil {
 		return nil
 	}
 	if p == nil {
 		p = &Placement{}
 	}
-	holds, leads := moves{}, moves{}
-	for id, row := range changed {
-		old, row := row[0], row[1]
+	holds, leads := shardListEdits{}, shardListEdits{}
+	for id, rows := range changed {
+		old, row := rows[0], rows[1]
 		if old == nil || row == nil || !slices.Equal(old.Replicas, row.Replicas) {
-			holds.from(id, replicas(old)...)
-			holds.to(id, replicas(row)...)
+			holds.removeShard(id, replicasOf(old)...)
+			holds.addShard(id, replicasOf(row)...)
 		}
 		if old == nil || row == nil || old.Leader != row.Leader {
-			leads.from(id, leader(old)...)
-			leads.to(id, leader(row)...)
+			leads.removeShard(id, leaderAsList(old)...)
+			leads.addShard(id, leaderAsList(row)...)
 		}
 	}
 	if len(holds)+len(leads) == 0 {
 		return p
 	}
-	next := &Placement{holds: holds.applied(p.holds), headless: p.headless}
+	next := &Placement{holds: holds.applyToTable(p.holds), headless: p.headless}
 	if nobody := leads[""]; nobody != nil {
-		next.headless = nobody.applied(p.headless)
+		next.headless = nobody.applyToList(p.headless)
 		delete(leads, "")
 	}
-	next.leads = leads.applied(p.leads)
+	next.leads = leads.applyToTable(p.leads)
 	return next
 }
 
-func replicas(s *Shard) []string {
+// replicasOf returns the shard's replicas, or nil for a shard that does not exist.
+func replicasOf(s *Shard) []string {
 	if s == nil {
 		return nil
 	}
 	return s.Replicas
 }
 
-// leader returns an empty name for a shard without a leader, and nothing for a shard that does not exist.
-func leader(s *Shard) []string {
+// leaderAsList returns a list with the shard's leader, which is "" if it has none. It returns nil for a shard that does not exist.
+func leaderAsList(s *Shard) []string {
 	if s == nil {
 		return nil
 	}
 	return []string{s.Leader}
 }
 
-// moves are the shards that leave and join the list of each pod.
-type moves map[string]*moved
+// shardListEdits collects, by pod, the shards to remove from its list and to add to it.
+type shardListEdits map[string]*shardListEdit
 
-type moved struct {
+// shardListEdit is the change to one pod's list of shards.
+type shardListEdit struct {
 	gone  map[string]bool
 	added []string
 }
 
-func (m moves) of(pod string) *moved {
+func (m shardListEdits) forPod(pod string) *shardListEdit {
 	if m[pod] == nil {
-		m[pod] = &moved{}
+		m[pod] = &shardListEdit{}
 	}
 	return m[pod]
 }
 
-func (m moves) from(id string, pods ...string) {
+func (m shardListEdits) removeShard(id string, pods ...string) {
 	for _, pod := range pods {
-		of := m.of(pod)
-		if of.gone == nil {
-			of.gone = map[string]bool{}
+		change := m.forPod(pod)
+		if change.gone == nil {
+			change.gone = map[string]bool{}
 		}
-		of.gone[id] = true
+		change.gone[id] = true
 	}
 }
 
-func (m moves) to(id string, pods ...string) {
+func (m shardListEdits) addShard(id string, pods ...string) {
 	for _, pod := range pods {
-		of := m.of(pod)
-		of.added = append(of.added, id)
+		change := m.forPod(pod)
+		change.added = append(change.added, id)
 	}
 }
 
-func (m moves) applied(table *Table[[]string]) *Table[[]string] {
-	e := edit(table)
-	for pod, of := range m {
-		if list := of.applied(listOf(e.get(pod))); len(list) > 0 {
-			e.set(pod, &list)
+// applyToTable returns the table with each pod's list edited. A pod whose list becomes empty is removed.
+func (m shardListEdits) applyToTable(table *Table[[]string]) *Table[[]string] {
+	e := editTable(table)
+	for pod, change := range m {
+		list := change.applyToList(listOf(e.getRow(pod)))
+		if len(list) > 0 {
+			e.setRow(pod, &list)
 		} else {
-			e.set(pod, nil)
+			e.setRow(pod, nil)
 		}
 	}
-	return e.table()
+	return e.buildTable()
 }
 
-func (m *moved) applied(list []string) []string {
+// applyToList returns an edited copy of the list, sorted and without duplicates.
+func (m *shardListEdit) applyToList(list []string) []string {
 	next := make([]string, 0, len(list)+len(m.added))
 	for _, id := range list {
 		if !m.gone[id] {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// podWriter brings in pod rows and expectations and keeps identities, Missing entries and the index
-// up to date, touching only what changed.
+// podWriter applies changed pods and expectations to a snapshot.
+// It updates the identities, the Missing entries and the index, and visits only what has changed. An identity is one index of one set.
 type podWriter struct {
 	*Snapshot
 	at    float64
@@ -15,25 +15,26 @@ type podWriter struct {
 	ids   *editor[identity]
 	index *indexEditor
 	down  *editor[Pod]
-	// known says of each name that was replaced whether it was there before.
-	known map[string]bool
+	// existedBefore has each name whose row was replaced, and whether it had a row before.
+	existedBefore map[string]bool
 	// touched are the identities whose Missing entry may have to change, by key.
-	touched map[string]slot
-	// gone remembers the last row of an identity that lost a Pod in this step.
-	gone map[string]named
+	touched map[string]setIndex
+	// gone has the last row of each identity that lost a Pod in these changes.
+	gone map[string]namedRow
 }
 
-type slot struct {
+// setIndex is one index of one set.
+type setIndex struct {
 	set   string
 	index int
 }
 
-type named struct {
+type namedRow struct {
 	name string
 	row  *Pod
 }
 
-// applyPods says whether anything changed.
+// applyPods applies the pods and expectations of the changes, and reports whether anything changed.
 func (s *Snapshot) applyPods(c Changes) bool {
 	expecting := c.Expect != nil && !maps.EqualFunc(c.Expect, s.expect, Expectation.equal)
 	withinMinReady := c.Expect != nil && !maps.Equal(c.Settling, s.withinMinReady)
@@ -41,23 +42,26 @@ func (s *Snapshot) applyPods(c Changes) bool {
 		return false
 	}
 	w := &podWriter{
-		Snapshot: s, at: c.At, rows: edit(s.pods), ids: edit(s.identities), index: editIndex(s.index),
-		down: edit(s.down), known: map[string]bool{}, touched: map[string]slot{}, gone: map[string]named{},
+		Snapshot: s, at: c.At, rows: editTable(s.pods), ids: editTable(s.identities), index: editIndex(s.index),
+		down: editTable(s.down), existedBefore: map[string]bool{}, touched: map[string]setIndex{}, gone: map[string]namedRow{},
 	}
 	if expecting {
-		w.expectNow(c.Expect)
+		w.setExpectations(c.Expect)
 	}
 	if withinMinReady {
 		w.setWithinMinReady(c.Settling)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Pods)) {
-		w.put(name, c.Pods[name])
+		w.putPod(name, c.Pods[name])
 	}
-	w.settleMissing()
-	pods := w.rows.table()
+	w.updateMissingEntries()
+	pods := w.rows.buildTable()
 	changed := expecting || pods != s.pods
-	s.pods, s.identities, s.index, s.down = pods, w.ids.table(), w.index.done(), w.down.table()
-	for name, was := range w.known {
+	s.pods = pods
+	s.identities = w.ids.buildTable()
+	s.index = w.index.buildIndex()
+	s.down = w.down.buildTable()
+	for name, was := range w.existedBefore {
 		if was != (pods.Get(name) != nil) {
 			s.names++
 			break
@@ -66,11 +70,11 @@ func (s *Snapshot) applyPods(c Changes) bool {
 	return changed
 }
 
-// expectNow replaces the expectations and recounts the pods that are wanted now and were not, or the other way round.
-func (w *podWriter) expectNow(expect map[string]Expectation) {
+// setExpectations replaces the expectations. It adds the pods that have become wanted to the index, and removes those that no longer are.
+func (w *podWriter) setExpectations(expect map[string]Expectation) {
 	before := *w.Snapshot
 	w.expect = expect
-	w.touchDifferences(before.expect)
+	w.touchChangedExpectations(before.expect)
 	for key, at := range w.touched {
 		id := before.identities.Get(key)
 		was, is := before.Wanted(at.set, at.index), w.Wanted(at.set, at.index)
@@ -79,75 +83,81 @@ func (w *podWriter) expectNow(expect map[string]Expectation) {
 		}
 		for _, name := range id.pods {
 			if is {
-				w.index.add(name, w.rows.get(name))
+				w.index.addPod(name, w.rows.getRow(name))
 			} else {
-				w.index.remove(name, w.rows.get(name))
+				w.index.removePod(name, w.rows.getRow(name))
 			}
 		}
 	}
 }
 
-// touchDifferences touches the identities of which something else is expected than before.
-func (w *podWriter) touchDifferences(before map[string]Expectation) {
+// touchChangedExpectations marks the identities whose expectation differs from before.
+func (w *podWriter) touchChangedExpectations(before map[string]Expectation) {
 	// A set without an expectation wants every index.
-	if sameSets := maps.EqualFunc(before, w.expect, func(_, _ Expectation) bool { return true }); !sameSets {
+	sameSets := maps.EqualFunc(before, w.expect, func(_, _ Expectation) bool { return true })
+	if !sameSets {
 		for key, id := range w.identities.All() {
-			w.touched[key] = slot{id.set, id.index}
+			w.touched[key] = setIndex{id.set, id.index}
 		}
 	}
 	for set, is := range w.expect {
 		was := before[set]
-		indices := slices.Concat(differing(was.Wanted, is.Wanted), differing(was.EverAvailable, is.EverAvailable))
+		indices := slices.Concat(symmetricDifference(was.Wanted, is.Wanted), symmetricDifference(was.EverAvailable, is.EverAvailable))
 		for _, i := range slices.AppendSeq(indices, maps.Keys(is.Names)) {
-			w.touched[identityKey(set, i)] = slot{set, i}
+			w.touched[identityKey(set, i)] = setIndex{set, i}
 		}
 	}
 }
 
-// setWithinMinReady replaces which pods do not count as available yet.
+// setWithinMinReady replaces the set of Ready pods that do not count as available yet, and updates the rows that this affects.
 func (w *podWriter) setWithinMinReady(withinMinReady map[string]bool) {
 	before := w.withinMinReady
 	w.withinMinReady = withinMinReady
 	for _, names := range []map[string]bool{before, withinMinReady} {
 		for _, name := range slices.Sorted(maps.Keys(names)) {
-			row := w.rows.get(name)
+			row := w.rows.getRow(name)
 			if row == nil || row.Missing() || before[name] == withinMinReady[name] {
 				continue
 			}
 			again := *row
 			again.Available = again.Serves()
-			w.put(name, &again)
+			w.putPod(name, &again)
 		}
 	}
 }
 
-// put stores what is now seen of one Pod; nil means that it is gone.
-func (w *podWriter) put(name string, row *Pod) {
-	old := w.rows.get(name)
+// putPod stores the new row of one Pod. A nil row means that the Pod is gone.
+func (w *podWriter) putPod(name string, row *Pod) {
+	old := w.rows.getRow(name)
 	if row != nil && w.withinMinReady[name] {
 		row.Available = false
 	}
-	if old == nil && row == nil || row == nil && old.Missing() {
+	alreadyGone := old == nil || old.Missing()
+	if row == nil && alreadyGone {
 		return
 	}
-	w.carry(old, row)
-	row = keep(old, row)
+	w.fillDefaults(old, row)
+	row = reuseIfEqual(old, row)
 	if row == old {
 		return
 	}
-	w.replace(name, old, row)
+	w.replaceRow(name, old, row)
 	if row != nil {
-		w.touch(row)
+		w.touchIdentity(row)
 		return
 	}
-	w.touch(old)
-	w.gone[identityKey(old.Set, old.Index)] = named{name, old}
+	w.touchIdentity(old)
+	w.gone[identityKey(old.Set, old.Index)] = namedRow{name, old}
 }
 
-func (w *podWriter) touch(p *Pod) { w.touched[identityKey(p.Set, p.Index)] = slot{p.Set, p.Index} }
+// touchIdentity marks the pod's identity for updateMissingEntries.
+func (w *podWriter) touchIdentity(p *Pod) {
+	w.touched[identityKey(p.Set, p.Index)] = setIndex{p.Set, p.Index}
+}
 
-// carry settles since: it moves only when available does.
-func (w *podWriter) carry(old, row *Pod) {
+// fillDefaults sets Groups and Since of a new row. Since changes when Available does.
+// Otherwise it stays, unless the pod is available and reports a later time.
+func (w *podWriter) fillDefaults(old, row *Pod) {
 	if row == nil {
 		return
 	}
@@ -169,72 +179,79 @@ func (w *podWriter) carry(old, row *Pod) {
 	}
 }
 
-// replace exchanges one row everywhere: rows, identity and index.
-func (w *podWriter) replace(name string, old, row *Pod) {
+// replaceRow replaces a pod's row in the tables of pods and of down pods, in its identity, and in the index. Either row may be nil.
+func (w *podWriter) replaceRow(name string, old, row *Pod) {
 	recount := !sameInIndex(old, row)
 	if old != nil && recount {
 		if w.Wanted(old.Set, old.Index) {
-			w.index.remove(name, old)
+			w.index.removePod(name, old)
 		}
-		w.unlink(name, old)
-		w.changedAt(w.at, row == nil)
+		w.removeFromIdentity(name, old)
+		if row == nil {
+			w.advanceLastChange(w.at)
+		}
 	}
-	if _, again := w.known[name]; !again {
-		w.known[name] = old != nil
+	if _, again := w.existedBefore[name]; !again {
+		w.existedBefore[name] = old != nil
 	}
-	w.rows.set(name, row)
+	w.rows.setRow(name, row)
 	if row == nil || row.Available {
-		w.down.set(name, nil)
+		w.down.setRow(name, nil)
 	} else {
-		w.down.set(name, row)
+		w.down.setRow(name, row)
 	}
 	if row == nil || !recount {
 		return
 	}
 	if w.Wanted(row.Set, row.Index) {
-		w.index.add(name, row)
+		w.index.addPod(name, row)
 	}
-	w.link(name, row)
-	w.changedAt(row.Since, old == nil || old.Available != row.Available)
+	w.addToIdentity(name, row)
+	if old == nil || old.Available != row.Available {
+		w.advanceLastChange(row.Since)
+	}
 }
 
-func (w *podWriter) changedAt(at float64, really bool) {
-	if really && at > w.lastChange {
+// advanceLastChange sets lastChange to the time, unless it is later already.
+func (w *podWriter) advanceLastChange(at float64) {
+	if at > w.lastChange {
 		w.lastChange = at
 	}
 }
 
-func (w *podWriter) link(name string, p *Pod) {
+func (w *podWriter) addToIdentity(name string, p *Pod) {
 	key := identityKey(p.Set, p.Index)
 	next := &identity{set: p.Set, index: p.Index}
-	if id := w.ids.get(key); id != nil {
+	if id := w.ids.getRow(key); id != nil {
 		next.pods = slices.Clone(id.pods)
 	}
 	next.pods = insertSorted(next.pods, name)
-	w.ids.set(key, next)
+	w.ids.setRow(key, next)
 }
 
-func (w *podWriter) unlink(name string, p *Pod) {
+func (w *podWriter) removeFromIdentity(name string, p *Pod) {
 	key := identityKey(p.Set, p.Index)
-	id := w.ids.get(key)
+	id := w.ids.getRow(key)
 	if id == nil {
 		return
 	}
 	pods := removeSorted(slices.Clone(id.pods), name)
 	if len(pods) == 0 {
-		w.ids.set(key, nil)
+		w.ids.setRow(key, nil)
 		return
 	}
-	w.ids.set(key, &identity{set: id.set, index: id.index, pods: pods})
+	w.ids.setRow(key, &identity{set: id.set, index: id.index, pods: pods})
 }
 
-// settleMissing gives every touched identity its Missing entry, or takes it away.
-func (w *podWriter) settleMissing() {
+// updateMissingEntries adds, removes or renames the Missing entry of each touched identity.
+// An identity needs one if it is wanted, has been available, and has no Pod.
+func (w *podWriter) updateMissingEntries() {
 	for key, at := range w.touched {
-		missing, real := "", 0
-		if id := w.ids.get(key); id != nil {
+		missing := "" // the name of the present Missing entry
+		real := 0
+		if id := w.ids.getRow(key); id != nil {
 			for _, name := range id.pods {
-				if w.rows.get(name).Missing() {
+				if w.rows.getRow(name).Missing() {
 					missing = name
 				} else {
 					real++
@@ -243,24 +260,25 @@ func (w *podWriter) settleMissing() {
 		}
 		_, expected := w.expect[at.set]
 		need := expected && real == 0 && w.Wanted(at.set, at.index) && w.EverAvailable(at.set, at.index)
+		expectedName := w.expect[at.set].Names[at.index]
 		switch {
 		case need && missing == "":
-			name, row := w.missing(key, at)
-			w.replace(name, nil, row)
+			name, row := w.newMissingEntry(key, at)
+			w.replaceRow(name, nil, row)
 		case !need && missing != "":
-			w.replace(missing, w.rows.get(missing), nil)
-		case need && w.expect[at.set].Names[at.index] != "" && w.expect[at.set].Names[at.index] != missing:
-			// The entry was made before the operator said which replacement is missing.
-			row := w.rows.get(missing)
-			w.replace(missing, row, nil)
-			w.replace(w.expect[at.set].Names[at.index], nil, row)
+			w.replaceRow(missing, w.rows.getRow(missing), nil)
+		case need && expectedName != "" && expectedName != missing:
+			// The entry was created before the operator sent the replacement's name.
+			row := w.rows.getRow(missing)
+			w.replaceRow(missing, row, nil)
+			w.replaceRow(expectedName, nil, row)
 		}
 	}
 }
 
-// missing makes the entry of an identity without a Pod. It keeps the last known place, so that its
-// zone and node stay disturbed until the Pod is back.
-func (w *podWriter) missing(key string, at slot) (string, *Pod) {
+// newMissingEntry returns the name and the row for an identity without a Pod.
+// The row keeps the last known zone and node, so that both count as having a pod down until the Pod is back.
+func (w *podWriter) newMissingEntry(key string, at setIndex) (string, *Pod) {
 	last, known := w.gone[key]
 	if !known {
 		name := w.expect[at.set].Names[at.index]

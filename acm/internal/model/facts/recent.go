@@ -12,26 +12,26 @@ import (
 // MaxRecent is how many changes a store remembers.
 const MaxRecent = 200
 
-// maxAtOnce is how many rows of one kind a step may change before only their number is remembered.
+// maxAtOnce is how many rows of one kind may change in one update. Of more, only the number is recorded.
 const maxAtOnce = 20
 
-// maxCopies is how many copies a shard may list before its change is only counted. A remembered row outlasts its facts, and with
-// them the bound on their memory.
+// maxCopies is how many copies a shard may list for its change to be recorded in full.
+// A recorded row outlives its snapshot, so the bound on the memory of facts does not cover it.
 const maxCopies = 32
 
-// Change is one thing that is not as it was, for people to look at. Rows are written down only when somebody does.
+// Change is one recent change of the facts, for people to read. Its rows are formatted only when Differences is called.
 type Change struct {
 	// At is when it was seen, in Unix seconds.
 	At float64
 	// Subject is for example "pod ledger-1", "member ledger-1", "node worker-7", "shard orders-3", "election",
-	// "collector etcd", or "pods" after a step that changed many.
+	// "collector etcd", or "pods" after an update that changed many.
 	Subject string
 	was, is any
 	many    int
 }
 
-// Differences are the fields that differ, sorted, each as "name: before -> after"; or one of "new", "gone" and, for
-// many rows, how many they are.
+// Differences returns the fields that differ, sorted, each as "name: before -> after".
+// Otherwise it returns "new", "gone", or the number of rows if many have changed.
 func (c Change) Differences() []string {
 	was, is := fieldsOf(c.was), fieldsOf(c.is)
 	switch {
@@ -46,7 +46,8 @@ func (c Change) Differences() []string {
 	maps.Copy(names, is)
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if before, after := valueOf(was, name), valueOf(is, name); before != after {
+		before, after := valueOf(was, name), valueOf(is, name)
+		if before != after {
 			out = append(out, fmt.Sprintf("%s: %s -> %s", name, before, after))
 		}
 	}
@@ -60,7 +61,7 @@ func valueOf(fields map[string]json.RawMessage, name string) string {
 	return "unknown"
 }
 
-// fieldsOf is a row as policies see it; nil when there is none.
+// fieldsOf returns a row's fields as policies see them, or nil for a nil row.
 func fieldsOf(row any) map[string]json.RawMessage {
 	if row == nil || reflect.ValueOf(row).IsNil() {
 		return nil
@@ -79,18 +80,19 @@ func fieldsOf(row any) map[string]json.RawMessage {
 // recent are the last changes, oldest first.
 type recent []Change
 
-// add notes what differs between two snapshots that follow each other. It costs as much as the step between them did.
-func (r *recent) add(at float64, was, is *Snapshot) {
+// recordDifferences records what differs between two consecutive snapshots, and keeps the last MaxRecent changes.
+// Its cost is proportional to what has changed.
+func (r *recent) recordDifferences(at float64, was, is *Snapshot) {
 	var all recent
 	all = append(all, rowsChanged(at, "pod", was.pods, is.pods, sameForPolicies)...)
-	all = append(all, rowsChanged(at, "node", was.nodes, is.nodes, same[Node])...)
-	all = append(all, rowsChanged(at, "member", was.members, is.members, same[Member])...)
-	all = append(all, rowsChanged(at, "shard", was.shards, is.shards, same[Shard])...)
+	all = append(all, rowsChanged(at, "node", was.nodes, is.nodes, sameRow[Node])...)
+	all = append(all, rowsChanged(at, "member", was.members, is.members, sameRow[Member])...)
+	all = append(all, rowsChanged(at, "shard", was.shards, is.shards, sameRow[Shard])...)
 	if was.election != is.election {
 		all = append(all, Change{At: at, Subject: "election", was: was.election, is: is.election})
 	}
 	for _, name := range slices.Sorted(maps.Keys(is.collectors)) {
-		before, now := standingOf(was.collectors[name]), standingOf(is.collectors[name])
+		before, now := statusOf(was.collectors[name]), statusOf(is.collectors[name])
 		if before == nil || *before != *now {
 			all = append(all, Change{At: at, Subject: "collector " + name, was: before, is: now})
 		}
@@ -101,52 +103,57 @@ func (r *recent) add(at float64, was, is *Snapshot) {
 	}
 }
 
-// status is a collector without the age of its facts, which changes all the time.
-type status struct {
+// collectorStatus is a Collector without the age of its facts, which changes all the time.
+type collectorStatus struct {
 	OK    bool   `json:"ok"`
 	Error string `json:"error"`
 }
 
-func standingOf(s *Source) *status {
+func statusOf(s *Source) *collectorStatus {
 	if s == nil {
 		return nil
 	}
-	return &status{OK: s.OK, Error: s.Error}
+	return &collectorStatus{OK: s.OK, Error: s.Error}
 }
 
-// sameForPolicies compares what policies see of a Pod; its resourceVersion changes with everything else.
+// sameForPolicies compares only the fields of a Pod that policies see. The resourceVersion, for one, changes with every write.
 func sameForPolicies(was, is *Pod) bool {
 	if was == nil || is == nil {
 		return was == is
 	}
 	a, b := *was, *is
 	for _, p := range []*Pod{&a, &b} {
-		p.UID, p.ResourceVersion, p.IP, p.Labels, p.Annotations = "", "", "", nil, nil
-		p.Ports, p.Mounts, p.Owned, p.Unasked = nil, nil, false, ""
+		p.UID, p.ResourceVersion, p.IP, p.Unasked = "", "", "", ""
+		p.Labels, p.Annotations, p.Ports, p.Mounts = nil, nil, nil, nil
+		p.Owned = false
 	}
 	return reflect.DeepEqual(a, b)
 }
 
-func same[V any](was, is *V) bool { return reflect.DeepEqual(was, is) }
+func sameRow[V any](was, is *V) bool { return reflect.DeepEqual(was, is) }
 
-func isLarge(row any) bool {
+// isLargeShard reports whether the row is a shard with more than maxCopies copies.
+func isLargeShard(row any) bool {
 	s, _ := row.(*Shard)
 	return s != nil && max(len(s.Replicas), len(s.InSync)) > maxCopies
 }
 
-// rowsChanged compares two tables, of which the second was made from the first. alike says that two rows mean the same.
+// rowsChanged returns a Change for each row that differs between a table and its successor, as judged by alike.
+// It returns a single Change with their number if there are more than maxAtOnce, or one is a large shard.
 func rowsChanged[V any](at float64, kind string, was, is *Table[V], alike func(was, is *V) bool) []Change {
 	if was == is {
 		return nil
 	}
 	var out []Change
-	many, large := 0, false
-	for name, row := range changes(was, is) {
+	many := 0
+	large := false
+	for name, row := range changedRows(was, is) {
 		if alike(row[0], row[1]) {
 			continue
 		}
-		large = large || isLarge(row[0]) || isLarge(row[1])
-		if many++; many <= maxAtOnce {
+		large = large || isLargeShard(row[0]) || isLargeShard(row[1])
+		many++
+		if many <= maxAtOnce {
 			out = append(out, Change{At: at, Subject: kind + " " + name, was: row[0], is: row[1]})
 		}
 	}

@@ -7,10 +7,9 @@ import (
 	"slices"
 )
 
-// Facts is what one collection of an application's collector found. Rows become the store's: the
-// caller must not change them afterwards.
+// Facts is the result of one collection. The store takes ownership of the rows, so the caller must not change them afterwards.
 type Facts struct {
-	// Replace drops everything the collector contributed before; else rows are merged in, and a nil row removes.
+	// Replace drops everything that the collector contributed before. Without it, rows are merged in, and a nil row removes one.
 	Replace bool
 	// Members by pod; a nil map leaves members unknown (Replace) or unchanged.
 	Members map[string]*Member
@@ -19,8 +18,7 @@ type Facts struct {
 	Shards map[string]*Shard
 	// Election is nil when unknown (Replace) or unchanged.
 	Election *Election
-	// Raw is decoded JSON; nil when there is none (Replace) or unchanged. What it has as null is unknown, as Known
-	// says.
+	// Raw is decoded JSON. It is nil if there is none (with Replace) or it is unchanged. Nulls in it count as unknown; see Known.
 	Raw any
 }
 
@@ -28,14 +26,14 @@ type Facts struct {
 type section struct {
 	members *Table[Member]
 	shards  *Table[Shard]
-	// placement is that of shards.
+	// placement indexes shards by pod.
 	placement *Placement
 	election  *Election
 	raw       any
 }
 
-// apply gives the section after the facts; equal rows keep their old pointers.
-func (s *section) apply(f *Facts) *section {
+// withFacts returns the section after a collection. Rows that have not changed keep their old pointers. s may be nil.
+func (s *section) withFacts(f *Facts) *section {
 	next := &section{}
 	if s != nil {
 		*next = *s
@@ -44,9 +42,9 @@ func (s *section) apply(f *Facts) *section {
 	next.members, _ = applyRows(next.members, f.Members, f.Replace)
 	var changed map[string][2]*Shard
 	next.shards, changed = applyRows(next.shards, f.Shards, f.Replace)
-	next.placement = next.placement.next(next.shards, maps.All(changed))
+	next.placement = next.placement.withChangedShards(next.shards, maps.All(changed))
 	if f.Replace || f.Election != nil {
-		next.election = keep(next.election, f.Election)
+		next.election = reuseIfEqual(next.election, f.Election)
 	}
 	if f.Replace || f.Raw != nil {
 		next.raw = Known(f.Raw)
@@ -67,7 +65,8 @@ func keepDiskErrors(before *Table[Member], members map[string]*Member) {
 	}
 }
 
-// applyRows gives the next table, and what each row that changed was and is.
+// applyRows returns the table with the rows applied, and the old and new value of each row that changed.
+// With replace, it removes all other rows.
 func applyRows[V any](old *Table[V], rows map[string]*V, replace bool) (*Table[V], map[string][2]*V) {
 	if rows == nil {
 		if replace {
@@ -75,36 +74,38 @@ func applyRows[V any](old *Table[V], rows map[string]*V, replace bool) (*Table[V
 		}
 		return old, nil
 	}
-	e, changed := edit(old), map[string][2]*V{}
+	e := editTable(old)
+	changed := map[string][2]*V{}
 	put := func(name string, row *V) {
-		if was := e.get(name); keep(was, row) != was {
-			e.set(name, row)
+		was := e.getRow(name)
+		if reuseIfEqual(was, row) != was {
+			e.setRow(name, row)
 			changed[name] = [2]*V{was, row}
 		}
 	}
 	for name, row := range rows {
 		put(name, row)
 	}
-	if replace && e.table().Len() != len(rows) {
+	if replace && e.buildTable().Len() != len(rows) {
 		for name := range old.All() {
 			if _, stays := rows[name]; !stays {
 				put(name, nil)
 			}
 		}
 	}
-	return e.table(), changed
+	return e.buildTable(), changed
 }
 
-// keep prefers the old pointer when both rows say the same.
-func keep[V any](old, row *V) *V {
-	if old != nil && row != nil && equal(old, row) {
+// reuseIfEqual returns the old row if both are equal, and otherwise the new one. So an unchanged row keeps its pointer.
+func reuseIfEqual[V any](old, row *V) *V {
+	if old != nil && row != nil && equalRows(old, row) {
 		return old
 	}
 	return row
 }
 
-// equal compares rows. Of shards there are so many that reflection would take most of the time.
-func equal(old, row any) bool {
+// equalRows reports whether two rows are equal. It compares shards without reflection, which would take most of the time for so many rows.
+func equalRows(old, row any) bool {
 	a, ok := old.(*Shard)
 	if !ok {
 		return reflect.DeepEqual(old, row)
@@ -113,11 +114,11 @@ func equal(old, row any) bool {
 	return a.Leader == b.Leader && a.MinInSync == b.MinInSync && slices.Equal(a.Replicas, b.Replicas) && slices.Equal(a.InSync, b.InSync)
 }
 
-// merge joins the sections of several collectors. What the first collector by name knows wins; a
-// member row is completed field by field from the others.
-func merge(s *Snapshot) {
-	was, joined := s.shards, false
-	placement := s.placement
+// mergeSections sets the snapshot's members, shards, election and raw facts from the sections of all collectors.
+// The first collector by name wins. The others fill in a member's unknown fields.
+func mergeSections(s *Snapshot) {
+	oldShards, oldPlacement := s.shards, s.placement
+	joined := false // several collectors report shards
 	s.members, s.shards, s.placement, s.election, s.raw = nil, nil, nil, nil, nil
 	for _, name := range slices.Sorted(maps.Keys(s.collectors)) {
 		f := s.collectors[name].facts
@@ -125,7 +126,9 @@ func merge(s *Snapshot) {
 			continue
 		}
 		s.members = joinTables(s.members, f.members, completeMember)
-		joined = joined || s.shards != nil && f.shards != nil
+		if s.shards != nil && f.shards != nil {
+			joined = true
+		}
 		if f.shards != nil {
 			s.placement = f.placement
 		}
@@ -139,24 +142,26 @@ func merge(s *Snapshot) {
 		}
 	}
 	if joined {
-		s.placement = placement.next(s.shards, changes(was, s.shards))
+		s.placement = oldPlacement.withChangedShards(s.shards, changedRows(oldShards, s.shards))
 	}
 }
 
+// joinTables returns the rows of both tables. join combines the two rows of a name that is in both.
 func joinTables[V any](first, second *Table[V], join func(first, second *V) *V) *Table[V] {
 	if first == nil || second == nil {
 		return cmp.Or(first, second)
 	}
-	e := edit(first)
+	e := editTable(first)
 	for name, row := range second.All() {
-		if have := e.get(name); have != nil {
+		if have := e.getRow(name); have != nil {
 			row = join(have, row)
 		}
-		e.set(name, row)
+		e.setRow(name, row)
 	}
-	return e.table()
+	return e.buildTable()
 }
 
+// completeMember returns a copy of the first member, with its unknown fields taken from the second.
 func completeMember(first, second *Member) *Member {
 	m := *first
 	m.Role = cmp.Or(m.Role, second.Role)
@@ -174,7 +179,7 @@ func completeMember(first, second *Member) *Member {
 	return &m
 }
 
-// stillUnknown keeps the reasons of the fields that neither collector knows.
+// stillUnknown returns the reasons for the fields that the member still lacks. The first collector's reason wins.
 func stillUnknown(m *Member, reasons ...map[string]string) map[string]string {
 	known := map[string]bool{
 		"role": m.Role != "", "voter": m.Voter != nil, "healthy": m.Healthy != nil, "caught_up": m.CaughtUp != nil,

@@ -6,17 +6,17 @@ import (
 	"slices"
 )
 
-// Shape is which keys an object will have, as far as a manifest writes them out. Of a nil Shape nothing can be told.
+// Shape describes which keys an object will have, as far as a manifest spells them out. A nil Shape allows anything.
 type Shape struct {
-	// Keys are those that are written out, with what is below them.
+	// Keys are the keys that are spelled out, with the shape of each value.
 	Keys map[string]*Shape
-	// Rows is what is below all other keys, where those are names of pods or the like; nil when there are none.
+	// Rows is the shape of the values under all other keys, if those are names such as pod names. Otherwise it is nil.
 	Rows *Shape
 	// Open says that there may be other keys.
 	Open bool
 }
 
-// ShapeOf allows these keys, and anything below them.
+// ShapeOf returns a shape that allows these keys, and anything below them.
 func ShapeOf(keys ...string) *Shape {
 	s := &Shape{Keys: map[string]*Shape{}}
 	for _, key := range keys {
@@ -25,8 +25,8 @@ func ShapeOf(keys ...string) *Shape {
 	return s
 }
 
-// Missing finds the first key of a path that is never there: its place, and the keys that may be there. The place is -1
-// when nothing is missing, as far as can be told. A key that is computed is "": it is taken for the name of a row.
+// Missing returns the position of the path's first key that can never exist, and the keys that can exist there.
+// The position is -1 if the shape rules out no key. A computed key is "" in the path, and is taken for the name of a row.
 func (s *Shape) Missing(path []string) (at int, known []string) {
 	for i, key := range path {
 		if s == nil {
@@ -47,13 +47,13 @@ func (s *Shape) Missing(path []string) (at int, known []string) {
 	return -1, nil
 }
 
-// Has says whether the key may be there.
+// Has reports whether the key may exist.
 func (s *Shape) Has(key string) bool {
 	at, _ := s.Missing([]string{key})
 	return at < 0
 }
 
-// Join is the shape of what may have the keys of both.
+// Join returns the shape of an object that may have the keys of both. If either is nil, the result is open.
 func (s *Shape) Join(other *Shape) *Shape {
 	if s == nil || other == nil {
 		known := cmp.Or(s, other, &Shape{})

@@ -9,8 +9,7 @@ import (
 	"strconv"
 )
 
-// Snapshot is one immutable state of everything seen of one application. The zero value is not
-// useful; Stores and FromJSON make them.
+// Snapshot is one immutable state of all facts of one application. The zero value is not useful: get one from a Store or FromJSON.
 type Snapshot struct {
 	number     uint64
 	content    uint64
@@ -26,10 +25,10 @@ type Snapshot struct {
 	identities *Table[identity]
 	// down are the pods that are not available, wanted or not.
 	down *Table[Pod]
-	// names changes when a name comes into pods or leaves them.
+	// names is incremented when a name is added to pods or removed.
 	names      uint64
 	lastChange float64
-	// seen is the highest resourceVersion of a Pod event that is counted in.
+	// seen is the highest resourceVersion of a Pod event that the snapshot includes.
 	seen   uint64
 	expect map[string]Expectation
 	// withinMinReady are pods that are Ready and do not count as available yet.
@@ -39,76 +38,77 @@ type Snapshot struct {
 // Source is a collector's status. Policies see only Collector.
 type Source struct {
 	Collector
-	// facts are what it has contributed; nil while it has not delivered.
+	// facts are what the collector has contributed. They are nil until its first delivery.
 	facts *section
 }
 
-// Delivered says whether the collector has ever published facts.
+// Delivered reports whether the collector has ever published facts.
 func (s *Source) Delivered() bool { return s != nil && s.facts != nil }
 
-// ReportsMembers says whether the collector contributes members, shards or an election, and not only raw facts.
+// ReportsMembers reports whether the collector contributes members, shards or an election, and not only raw facts.
 func (s *Source) ReportsMembers() bool {
 	return s.Delivered() && (s.facts.members != nil || s.facts.shards != nil || s.facts.election != nil)
 }
 
-// Version names the snapshot; it changes with every publication.
+// Version returns the snapshot's name, which changes with every publication.
 func (s *Snapshot) Version() string { return fmt.Sprintf("f-%d", s.number) }
 
-// Content changes whenever anything but a collector's age or error text does.
+// Content returns a number that changes whenever anything changes but a collector's age or error text.
 func (s *Snapshot) Content() uint64 { return s.content }
 
-// Pods are all pods and Missing identities by pod name.
+// Pods returns all pods and Missing entries, by pod name.
 func (s *Snapshot) Pods() *Table[Pod] { return s.pods }
 
-// Nodes are the nodes that carry the application's pods.
+// Nodes returns the nodes of the application's pods.
 func (s *Snapshot) Nodes() *Table[Node] { return s.nodes }
 
-// Members are the application's processes by pod name; nil when no collector reports members.
+// Members returns the application's processes by pod name, or nil if no collector reports members.
 func (s *Snapshot) Members() *Table[Member] { return s.members }
 
-// Shards by id; nil when unknown, empty when known to be none.
+// Shards returns the shards by ID. The table is nil if they are unknown, and empty if there are known to be none.
 func (s *Snapshot) Shards() *Table[Shard] { return s.shards }
 
-// Placement tells of each pod which of the shards it has; nil when they are unknown.
+// Placement returns the shards indexed by pod, or nil if the shards are unknown.
 func (s *Snapshot) Placement() *Placement { return s.placement }
 
-// Down are the pods that are not available, also those that nobody wants any more.
+// Down returns the pods that are not available, including those that no set wants anymore.
 func (s *Snapshot) Down() *Table[Pod] { return s.down }
 
-// Names changes whenever a name comes into Pods or leaves them.
+// Names returns a number that changes whenever a name is added to Pods or removed.
 func (s *Snapshot) Names() uint64 { return s.names }
 
-// Election is nil when unknown.
+// Election returns the state of leadership, or nil if it is unknown.
 func (s *Snapshot) Election() *Election { return s.election }
 
-// Collectors by name.
+// Collectors returns each collector's status, by name.
 func (s *Snapshot) Collectors() map[string]*Source { return s.collectors }
 
-// Raw is what sources said, untyped, by collector: decoded JSON values.
+// Raw returns each collector's untyped facts, as decoded JSON.
 func (s *Snapshot) Raw() map[string]any { return s.raw }
 
-// Index is the observed aggregate.
+// Index returns the counts of pods by group.
 func (s *Snapshot) Index() *Index { return s.index }
 
-// LastChange is when a pod last became (un)available, was made or removed, in Unix seconds; 0 before the first.
+// LastChange returns when a pod was last created or removed, or changed its availability.
+// It is in Unix seconds, and 0 before the first change.
 func (s *Snapshot) LastChange() float64 { return s.lastChange }
 
-// Seen is the highest Pod resourceVersion counted in; 0 before the first.
+// Seen returns the highest Pod resourceVersion that the snapshot includes, or 0 before the first.
 func (s *Snapshot) Seen() uint64 { return s.seen }
 
-// Wanted says whether the identity should exist. Without an expectation for its set every pod should.
+// Wanted reports whether the set should have a pod at the index. It is true for a set without an expectation.
 func (s *Snapshot) Wanted(set string, index int) bool {
 	e, known := s.expect[set]
 	return !known || Contains(e.Wanted, index)
 }
 
-// EverAvailable says whether the identity has been available before; true without an expectation for its set.
+// EverAvailable reports whether the index has had an available pod. It is true for a set without an expectation.
 func (s *Snapshot) EverAvailable(set string, index int) bool {
 	e, known := s.expect[set]
 	return !known || Contains(e.EverAvailable, index)
 }
 
-// PodsOf visits the pods of one index, replacements included.
+// PodsOf yields the pods of one index, including replacements.
 func (s *Snapshot) PodsOf(set string, index int) iter.Seq2[string, *Pod] {
 	return func(yield func(string, *Pod) bool) {
 		id := s.identities.Get(identityKey(set, index))
@@ -165,8 +165,8 @@ func (s *Snapshot) MarshalJSON() ([]byte, error) {
 
 func rowsOf[V any](t *Table[V]) map[string]*V { return maps.Collect(t.All()) }
 
-// Index is what common rules need without scanning: everything in it is observed, and no approved step is counted.
-// A pod that no set wants any more is in Pods but not here.
+// Index has the counts that common rules need, so that they scan no pods. It has only observed state, and counts no approved step.
+// A pod that no set wants anymore is in Snapshot.Pods, but not in the index.
 type Index struct {
 	// Pods counts the identities that should exist.
 	Pods        int
@@ -199,7 +199,7 @@ type identity struct {
 
 func identityKey(set string, index int) string { return set + "/" + strconv.Itoa(index) }
 
-// insertSorted puts name into a sorted list it owns; it is a no-op when it is there.
+// insertSorted adds a name to a sorted list in place, unless the list has it.
 func insertSorted(list []string, name string) []string {
 	i := sort.SearchStrings(list, name)
 	if i < len(list) && list[i] == name {
@@ -219,7 +219,7 @@ func removeSorted(list []string, name string) []string {
 	return append(list[:i], list[i+1:]...)
 }
 
-// Examples are the first MaxExamples of a sorted list, never nil.
+// Examples returns a copy of the first MaxExamples names of a sorted list. It is never nil.
 func Examples(sorted []string) []string {
 	if len(sorted) > MaxExamples {
 		sorted = sorted[:MaxExamples]

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// Status says whether the collector works, and if not, why. A collector that gets no answer from any pod does not work.
-// Policies see that only as unknown facts, not as an error.
+// Status reports whether the collector works, and if not, why. A collector that gets no answer from any pod does not work.
+// Policies see that only as unknown facts, and not as an error.
 func (s *Source) Status() (well bool, why string) {
 	if !s.OK || !s.Delivered() || s.facts.shards != nil || s.facts.election != nil {
 		return s.OK, s.Error
 	}
 	reasons := []string{}
 	for _, m := range s.facts.members.All() {
-		if m.Role != "" || m.Voter != nil || m.Healthy != nil || m.CaughtUp != nil || m.Lag != nil || m.RequestsPerSecond != nil || m.Connections != nil {
+		if hasKnownField(m) {
 			return true, s.Error
 		}
 		reasons = append(reasons, slices.Collect(maps.Values(m.Unknown))...)
@@ -31,9 +31,15 @@ func (s *Source) Status() (well bool, why string) {
 		}
 	}
 	if len(reasons) == 0 {
-		return true, s.Error // there is nobody to ask
+		return true, s.Error // there is no pod to query
 	}
 	return false, "nothing is known: " + slices.Min(reasons)
+}
+
+// hasKnownField reports whether a collector has found out the member's role, vote, health, lag or load.
+func hasKnownField(m *Member) bool {
+	return m.Role != "" || m.Voter != nil || m.Healthy != nil || m.CaughtUp != nil ||
+		m.Lag != nil || m.RequestsPerSecond != nil || m.Connections != nil
 }
 
 func isEmpty(value any) bool {

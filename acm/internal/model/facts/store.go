@@ -11,12 +11,12 @@ import (
 // Range is the closed range First..Last of pod indices.
 type Range struct{ First, Last int }
 
-// Contains says whether one of the ranges holds the index.
+// Contains reports whether the index is in one of the ranges.
 func Contains(ranges []Range, index int) bool {
 	return slices.ContainsFunc(ranges, func(r Range) bool { return index >= r.First && index <= r.Last })
 }
 
-// Count is how many indices the ranges hold; they must not overlap.
+// Count returns the number of indices in the ranges, which must not overlap.
 func Count(ranges []Range) int {
 	n := 0
 	for _, r := range ranges {
@@ -25,8 +25,8 @@ func Count(ranges []Range) int {
 	return n
 }
 
-// Expectation is what the operator says of a set: which indices should exist, and which of those
-// have been available at least once. One that should exist, has been available and has no Pod is Missing.
+// Expectation is what the operator reports of a set: which indices should exist, and which have been available at least once.
+// An index that should exist, has been available and has no Pod gets a Missing entry.
 type Expectation struct {
 	Wanted        []Range
 	EverAvailable []Range
@@ -38,15 +38,16 @@ func (e Expectation) equal(o Expectation) bool {
 	return slices.Equal(e.Wanted, o.Wanted) && slices.Equal(e.EverAvailable, o.EverAvailable) && maps.Equal(e.Names, o.Names)
 }
 
-// differing are the indices that only one of two lists holds. Indices that both hold cost nothing.
-func differing(a, b []Range) []int {
+// symmetricDifference returns the indices that are in only one of two lists of ranges. Indices that are in both cost no time.
+func symmetricDifference(a, b []Range) []int {
 	var edges, indices []int
 	for _, r := range slices.Concat(a, b) {
 		edges = append(edges, r.First, r.Last+1)
 	}
 	slices.Sort(edges)
 	for n := 1; n < len(edges); n++ {
-		if first := edges[n-1]; first < edges[n] && Contains(a, first) != Contains(b, first) {
+		first := edges[n-1]
+		if first < edges[n] && Contains(a, first) != Contains(b, first) {
 			for i := first; i < edges[n]; i++ {
 				indices = append(indices, i)
 			}
@@ -55,7 +56,7 @@ func differing(a, b []Range) []int {
 	return indices
 }
 
-// Changes is one step from a snapshot to the next. Rows become the store's.
+// Changes is one update, from a snapshot to the next. The store takes ownership of the rows.
 type Changes struct {
 	// At is when the changes were seen, in Unix seconds.
 	At float64
@@ -63,19 +64,19 @@ type Changes struct {
 	Pods map[string]*Pod
 	// Nodes by name; a nil row removes.
 	Nodes map[string]*Node
-	// Seen is the highest Pod resourceVersion counted in once these changes are; 0 leaves it.
+	// Seen is the highest Pod resourceVersion that the snapshot includes after these changes. 0 leaves it as it is.
 	Seen uint64
 	// Expect replaces all expectations; nil leaves them.
 	Expect map[string]Expectation
-	// Settling are the pods that are Ready, but not for long enough to count as available. Heeded only with Expect.
+	// Settling are the pods that are Ready, but not for long enough to count as available. It is ignored unless Expect is set.
 	Settling map[string]bool
 	// Reports have each collector's status, with or without new facts.
 	Reports []Report
-	// Forget names collectors that do not run any more: what they knew is unknown.
+	// Forget names collectors that no longer run. Their facts become unknown.
 	Forget []string
 }
 
-// Report is what a collector says after an attempt.
+// Report is the result of one attempt to collect.
 type Report struct {
 	Collector string
 	// OK is false when the attempt failed as a whole; Error then says how.
@@ -83,7 +84,7 @@ type Report struct {
 	Error string
 	// AsOf is when the attempt began, in Unix seconds. A failed attempt keeps the AsOf of the last good one.
 	AsOf float64
-	// Facts are nil when the attempt brought none; the old ones stay and grow old.
+	// Facts are nil if the attempt brought none. The previous facts then stay, and age.
 	Facts *Facts
 }
 
@@ -95,25 +96,25 @@ type Store struct {
 	published func(*Snapshot)
 }
 
-// NewStore makes a store with an empty snapshot. The function, which may be nil, is called after
-// each publication, in the goroutine of the writer and outside of the store's lock.
+// NewStore returns a store with an empty snapshot. published may be nil.
+// It is called after each publication, in the writer's goroutine and outside of the store's lock.
 func NewStore(published func(*Snapshot)) *Store {
 	s := &Store{published: published}
-	s.current.Store(empty())
+	s.current.Store(emptySnapshot())
 	return s
 }
 
-func empty() *Snapshot {
+func emptySnapshot() *Snapshot {
 	return &Snapshot{
 		pods: &Table[Pod]{}, nodes: &Table[Node]{}, identities: &Table[identity]{}, down: &Table[Pod]{}, collectors: map[string]*Source{},
 		index: emptyIndex(),
 	}
 }
 
-// Snapshot is the newest state. It never waits for a writer.
+// Snapshot returns the newest state. It never waits for a writer.
 func (s *Store) Snapshot() *Snapshot { return s.current.Load() }
 
-// Recent are the last changes, oldest first.
+// Recent returns the last changes, oldest first.
 func (s *Store) Recent() []Change {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -123,49 +124,53 @@ func (s *Store) Recent() []Change {
 // Apply publishes the snapshot after the changes and returns it. Changes that change nothing
 // publish nothing. Safe for concurrent use.
 func (s *Store) Apply(c Changes) *Snapshot {
-	next, changed := s.write(c)
+	next, changed := s.replaceSnapshot(c)
 	if changed && s.published != nil {
 		s.published(next)
 	}
 	return next
 }
 
-func (s *Store) write(c Changes) (next *Snapshot, changed bool) {
+// replaceSnapshot applies the changes under the lock, and returns the current snapshot and whether it is a new one.
+func (s *Store) replaceSnapshot(c Changes) (next *Snapshot, changed bool) {
 	s.writing.Lock()
-	defer s.writing.Unlock() // also when the changes are such that this panics
+	defer s.writing.Unlock() // also if applying the changes panics
 	old := s.current.Load()
-	if next = old.after(c); next == old {
+	next = old.withChanges(c)
+	if next == old {
 		return next, false
 	}
 	s.current.Store(next)
-	s.recent.add(c.At, old, next)
+	s.recent.recordDifferences(c.At, old, next)
 	return next, true
 }
 
-// after is the pure step: the same snapshot when nothing changed.
-func (s *Snapshot) after(c Changes) *Snapshot {
+// withChanges returns the snapshot after the changes, or s itself if nothing changed. It does not change s.
+func (s *Snapshot) withChanges(c Changes) *Snapshot {
 	next := *s
-	aged := next.applyReports(c)
-	changed := next.applyPods(c)
-	nodes := edit(s.nodes)
+	statusChanged := next.applyReports(c)
+	podsChanged := next.applyPods(c)
+	nodes := editTable(s.nodes)
 	for name, row := range c.Nodes {
-		nodes.set(name, keep(nodes.get(name), row))
+		nodes.setRow(name, reuseIfEqual(nodes.getRow(name), row))
 	}
-	next.nodes = nodes.table()
+	next.nodes = nodes.buildTable()
 	if c.Seen > next.seen {
-		next.seen, aged = c.Seen, true
+		next.seen = c.Seen
+		statusChanged = true
 	}
-	content := changed || len(c.Forget) > 0 || next.nodes != s.nodes || next.differsInFacts(s)
-	if !content && !aged {
+	contentChanged := podsChanged || len(c.Forget) > 0 || next.nodes != s.nodes || next.differsInFacts(s)
+	if !contentChanged && !statusChanged {
 		return s
 	}
 	next.number++
-	if content {
+	if contentChanged {
 		next.content++
 	}
 	return &next
 }
 
+// differsInFacts reports whether the collectors, their facts or their success differ from the old snapshot's.
 func (s *Snapshot) differsInFacts(old *Snapshot) bool {
 	if len(s.collectors) != len(old.collectors) {
 		return true
@@ -186,7 +191,7 @@ func sameFacts(a, b *section) bool {
 	return a.members == b.members && a.shards == b.shards && a.election == b.election && reflect.DeepEqual(a.raw, b.raw)
 }
 
-// applyReports says whether any collector's status changed.
+// applyReports stores the collectors' reports, and drops the collectors in Forget. It returns false if the changes have neither.
 func (s *Snapshot) applyReports(c Changes) bool {
 	if len(c.Reports)+len(c.Forget) == 0 {
 		return false
@@ -202,12 +207,13 @@ func (s *Snapshot) applyReports(c Changes) bool {
 			next.facts = was.facts
 			// Facts from the future were stamped before the clock was set back.
 			setBack := c.At > 0 && c.At < was.AsOf
-			if !r.OK || r.AsOf < was.AsOf && !setBack {
+			olderThanStored := r.AsOf < was.AsOf && !setBack
+			if !r.OK || olderThanStored {
 				next.AsOf = was.AsOf
 			}
 		}
 		if r.Facts != nil {
-			next.facts = next.facts.apply(r.Facts)
+			next.facts = next.facts.withFacts(r.Facts)
 			merging = true
 		} else if r.OK && next.facts == nil {
 			next.facts = &section{}
@@ -215,12 +221,12 @@ func (s *Snapshot) applyReports(c Changes) bool {
 		s.collectors[r.Collector] = next
 	}
 	if merging {
-		merge(s)
+		mergeSections(s)
 	}
 	return true
 }
 
-// Without is the snapshot as if the named collectors had never delivered: what they know becomes unknown.
+// Without returns the snapshot as if the named collectors had never delivered. Their facts become unknown.
 func (s *Snapshot) Without(collectors ...string) *Snapshot {
 	next := *s
 	next.collectors = maps.Clone(s.collectors)
@@ -229,7 +235,7 @@ func (s *Snapshot) Without(collectors ...string) *Snapshot {
 			next.collectors[name] = &Source{Collector: c.Collector}
 		}
 	}
-	merge(&next)
+	mergeSections(&next)
 	return &next
 }
 
@@ -242,6 +248,6 @@ func (s *Snapshot) WithoutMembers() *Snapshot {
 			next.collectors[name] = &Source{Collector: c.Collector, facts: &section{raw: c.facts.raw}}
 		}
 	}
-	merge(&next)
+	mergeSections(&next)
 	return &next
 }

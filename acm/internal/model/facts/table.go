@@ -23,15 +23,15 @@ type Table[V any] struct {
 	size  int
 }
 
-// Get gives the row, nil when there is none. The row must not be changed.
+// Get returns the row, or nil if there is none. The row must not be changed.
 func (t *Table[V]) Get(name string) *V {
 	if t.Len() == 0 {
 		return nil
 	}
-	return t.parts[t.bucket(name)][name]
+	return t.parts[t.partIndex(name)][name]
 }
 
-// Len is the number of rows.
+// Len returns the number of rows.
 func (t *Table[V]) Len() int {
 	if t == nil {
 		return 0
@@ -39,7 +39,7 @@ func (t *Table[V]) Len() int {
 	return t.size
 }
 
-// All visits every row in no particular order.
+// All yields every row, in no particular order.
 func (t *Table[V]) All() iter.Seq2[string, *V] {
 	return func(yield func(string, *V) bool) {
 		if t == nil {
@@ -55,8 +55,8 @@ func (t *Table[V]) All() iter.Seq2[string, *V] {
 	}
 }
 
-// changes visits the rows that are not the same in the table after, with what they were and are; nil is none.
-func changes[V any](before, after *Table[V]) iter.Seq2[string, [2]*V] {
+// changedRows yields the old and the new row of each name whose pointer differs between two tables. A nil row is absent from its table.
+func changedRows[V any](before, after *Table[V]) iter.Seq2[string, [2]*V] {
 	if before == nil {
 		before = &Table[V]{}
 	}
@@ -65,7 +65,7 @@ func changes[V any](before, after *Table[V]) iter.Seq2[string, [2]*V] {
 	}
 	return func(yield func(string, [2]*V) bool) {
 		if len(before.parts) != len(after.parts) {
-			changesOf(maps.Collect(before.All()), maps.Collect(after.All()), yield)
+			yieldChangedRows(maps.Collect(before.All()), maps.Collect(after.All()), yield)
 			return
 		}
 		for i, now := range after.parts {
@@ -74,27 +74,27 @@ func changes[V any](before, after *Table[V]) iter.Seq2[string, [2]*V] {
 			if reflect.ValueOf(was).Pointer() == reflect.ValueOf(now).Pointer() {
 				continue
 			}
-			if !changesOf(was, now, yield) {
+			if !yieldChangedRows(was, now, yield) {
 				return
 			}
 		}
 	}
 }
 
-// changesOf visits those of one part, and says whether more are wanted.
-func changesOf[V any](was, now map[string]*V, yield func(string, [2]*V) bool) bool {
-	left := len(was)
+// yieldChangedRows yields the changed rows of one part. It returns false if yield has stopped the iteration.
+func yieldChangedRows[V any](was, now map[string]*V, yield func(string, [2]*V) bool) bool {
+	countIfNoneRemoved := len(was)
 	for name, row := range now {
 		old := was[name]
 		if old == nil {
-			left++
+			countIfNoneRemoved++
 		}
 		if old != row && !yield(name, [2]*V{old, row}) {
 			return false
 		}
 	}
-	if left == len(now) {
-		return true // nobody is gone
+	if countIfNoneRemoved == len(now) {
+		return true
 	}
 	for name, old := range was {
 		if now[name] == nil && !yield(name, [2]*V{old, nil}) {
@@ -116,22 +116,22 @@ type editor[V any] struct {
 	owned [buckets]bool
 }
 
-func edit[V any](base *Table[V]) *editor[V] { return &editor[V]{base: base} }
+func editTable[V any](base *Table[V]) *editor[V] { return &editor[V]{base: base} }
 
-func (e *editor[V]) get(name string) *V {
+func (e *editor[V]) getRow(name string) *V {
 	if e.next != nil {
 		return e.next.Get(name)
 	}
 	return e.base.Get(name)
 }
 
-// set stores a row, or removes it when nil.
-func (e *editor[V]) set(name string, row *V) {
-	old := e.get(name)
+// setRow stores a row, or removes it if row is nil. It splits the table into parts once it exceeds maxInOnePart.
+func (e *editor[V]) setRow(name string, row *V) {
+	old := e.getRow(name)
 	if old == row {
 		return
 	}
-	part := e.own(name)
+	part := e.mutablePart(name)
 	if row == nil {
 		delete(part, name)
 		e.next.size--
@@ -142,15 +142,16 @@ func (e *editor[V]) set(name string, row *V) {
 	}
 	part[name] = row
 	if len(e.next.parts) == 1 && len(part) > maxInOnePart {
-		e.next.parts, e.owned[0] = make([]map[string]*V, buckets), false
+		e.next.parts = make([]map[string]*V, buckets)
+		e.owned[0] = false
 		for moved, row := range part {
-			e.own(moved)[moved] = row
+			e.mutablePart(moved)[moved] = row
 		}
 	}
 }
 
-// own gives the part of a name, for changing.
-func (e *editor[V]) own(name string) map[string]*V {
+// mutablePart returns the part that a name belongs to, ready to be changed. It copies the part on the first call.
+func (e *editor[V]) mutablePart(name string) map[string]*V {
 	switch {
 	case e.next != nil:
 	case e.base.Len() == 0:
@@ -158,7 +159,7 @@ func (e *editor[V]) own(name string) map[string]*V {
 	default:
 		e.next = &Table[V]{parts: slices.Clone(e.base.parts), size: e.base.size}
 	}
-	b := e.next.bucket(name)
+	b := e.next.partIndex(name)
 	if !e.owned[b] {
 		part := make(map[string]*V, len(e.next.parts[b])+1)
 		maps.Copy(part, e.next.parts[b])
@@ -168,8 +169,8 @@ func (e *editor[V]) own(name string) map[string]*V {
 	return e.next.parts[b]
 }
 
-// table gives the result; a never-changed, never-known table becomes an empty one.
-func (e *editor[V]) table() *Table[V] {
+// buildTable returns the edited table, or the original if nothing has changed. It returns an empty table in place of nil.
+func (e *editor[V]) buildTable() *Table[V] {
 	switch {
 	case e.next != nil:
 		return e.next
@@ -182,7 +183,8 @@ func (e *editor[V]) table() *Table[V] {
 
 var seed = maphash.MakeSeed()
 
-func (t *Table[V]) bucket(name string) int {
+// partIndex returns the position in parts of the part that a name belongs to.
+func (t *Table[V]) partIndex(name string) int {
 	if len(t.parts) == 1 {
 		return 0
 	}

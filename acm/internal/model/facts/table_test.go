@@ -12,11 +12,11 @@ func TestATableKeepsItsRowsAndTellsEachChangeWhileItSplitsAndEmpties(t *testing.
 	var table *Table[int]
 	rows := map[string]*int{}
 	set := func(name string, row *int) {
-		e := edit(table)
-		e.set(name, row)
+		e := editTable(table)
+		e.setRow(name, row)
 		require.Equal(t, rows, maps.Collect(table.All()), "a published table stays as it is")
-		require.Equal(t, map[string][2]*int{name: {rows[name], row}}, maps.Collect(changes(table, e.table())))
-		if table, rows[name] = e.table(), row; row == nil {
+		require.Equal(t, map[string][2]*int{name: {rows[name], row}}, maps.Collect(changedRows(table, e.buildTable())))
+		if table, rows[name] = e.buildTable(), row; row == nil {
 			delete(rows, name)
 		}
 		require.Len(t, rows, table.Len())

@@ -42,21 +42,21 @@ type Pod struct {
 	Annotations map[string]string `json:"-"`
 	// Ports are the containers' ports by name.
 	Ports map[string]int `json:"-"`
-	// Mounts tells by mount path whether the volume is a PVC. It is nil unless the pod mounts both a PVC and an emptyDir.
+	// Mounts is true for each mount path of a PVC, and false for one of an emptyDir. It is nil unless the pod mounts both.
 	Mounts map[string]bool `json:"-"`
-	// Owned says that the set is the pod's controller, or that a Policy selects the pod. Labels alone are easily copied.
+	// Owned is true if the set is the pod's controller, or a Policy selects the pod. Labels alone are easily copied.
 	Owned bool `json:"-"`
-	// Unasked says why collectors must not ask the pod; empty when they may.
+	// Unasked is why collectors must not query the pod. It is empty if they may.
 	Unasked string `json:"-"`
 }
 
-// Missing says whether the identity has no Pod.
+// Missing reports whether the identity has no Pod.
 func (p *Pod) Missing() bool { return p.Phase == PhaseMissing }
 
-// Serves says whether the Pod is up, however short a time.
+// Serves reports whether the Pod is Running, Ready and not terminating, even if only since a moment.
 func (p *Pod) Serves() bool { return p.Ready && !p.Terminating && p.Phase == phaseRunning }
 
-// Runs reports whether the pod's process runs, by the word of Kubernetes.
+// Runs reports whether Kubernetes shows the pod and its default container as running.
 func (p *Pod) Runs() bool { return p.Phase == phaseRunning && !p.Stopped }
 
 // OnEmptyDir reports whether the innermost mount above an absolute directory is an emptyDir.
@@ -69,7 +69,7 @@ func (p *Pod) OnEmptyDir(dir string) bool {
 	return false
 }
 
-// Version is a resourceVersion as a number, so that two can be compared; 0 when it is none.
+// Version returns a resourceVersion as a number, so that two can be compared. It returns 0 if the text is no number.
 func Version(resourceVersion string) uint64 {
 	v, err := strconv.ParseUint(resourceVersion, 10, 64)
 	if err != nil {
@@ -100,8 +100,8 @@ const (
 	RoleArbiter  Role = "arbiter"
 )
 
-// Member is the application's process in one pod, as the application tells it. A nil or empty
-// field is unknown, with the reason under its JSON name in Unknown.
+// Member is the application's process in one pod, as the application reports it.
+// A nil or empty field is unknown, and Unknown has the reason under the field's JSON name.
 type Member struct {
 	Role     Role  `json:"role,omitempty"`
 	Voter    *bool `json:"voter,omitempty"`
@@ -111,7 +111,7 @@ type Member struct {
 	Lag               *float64 `json:"lag,omitempty"`
 	RequestsPerSecond *float64 `json:"requests_per_second,omitempty"`
 	Connections       *float64 `json:"connections,omitempty"`
-	// Persists is whether the member writes its data to disk. Only a system that can run without a disk tells.
+	// Persists is whether the member writes its data to disk. Only a system that can run without a disk reports it.
 	Persists *bool `json:"persists,omitempty"`
 	// DiskError is the member's own report of a full or failing disk. It stays while the member cannot be read.
 	DiskError string `json:"disk_error,omitempty"`
@@ -145,8 +145,7 @@ type Election struct {
 	Since      float64 `json:"since"`
 }
 
-// Collector tells how one source of facts is doing. AsOf is when its newest facts began to be
-// collected, in Unix seconds.
+// Collector is the status of one source of facts. AsOf is when its newest successful collection began, in Unix seconds.
 type Collector struct {
 	OK    bool    `json:"ok"`
 	AsOf  float64 `json:"as_of"`
