@@ -1,7 +1,7 @@
-// Package collect keeps the facts of one application fresh: Kubernetes' own through a shared
-// source, the application's through one loop for each collector that its bundle declares. A loop
-// collects at its interval, at once when asked to, and backs off while a collector as a whole
-// fails. A target that does not answer is the collector's business and fails nothing.
+// Package collect keeps the facts of one application fresh. Pods and nodes come from a source that all applications share.
+// The other facts come from one loop for each collector that the bundle declares. A loop collects at its interval, and at once
+// after Refresh. It backs off while the collector fails as a whole. A server that does not answer is no such failure:
+// the collector reports its facts as unknown.
 package collect
 
 import (
@@ -27,18 +27,19 @@ import (
 
 // Kubernetes delivers the pods and nodes of applications.
 type Kubernetes interface {
-	// Open sends all that is known of the application at once, and then every change, to the sink, one
-	// after the other, until closed. Groups are the manifest's label groupings.
+	// Open calls sink with all of the application's pods and nodes, and then with each change in order, until closing is called.
+	// groups are the manifest's label groupings.
 	Open(namespace, application string, groups map[string][]string, sink func(facts.Changes)) (closing func())
 }
 
-// Options of an Application. All are needed but Kinds and Pauses; zero durations mean the defaults.
+// Options configure an Application. Kinds and Pauses are optional. Zero durations mean the defaults.
 type Options struct {
 	Kubernetes Kubernetes
 	Kinds      map[string]collectorapi.Kind
 	Clock      clock.WithTicker
 	Log        logr.Logger
-	// Interval is between the beginnings of two collections, unless the manifest has its own. MaxBackOff bounds it while a collector fails.
+	// Interval is the time from the start of one collection to the next, unless the manifest sets its own.
+	// It grows up to MaxBackOff while a collector fails.
 	Interval   time.Duration
 	MaxBackOff time.Duration
 	// Pauses are shared by the applications of a process; nil for an application that is alone.
@@ -56,24 +57,23 @@ type Application struct {
 	o     Options
 	ref   decision.ApplicationRef
 	store *facts.Store
-	ctx   context.Context //nolint:containedctx // the application's own life, which ends its loops
+	ctx   context.Context //nolint:containedctx // ends with Close, and stops the loops
 	end   context.CancelFunc
 	// listed is closed once Kubernetes has delivered all pods.
 	listed     chan struct{}
 	markListed func()
-	deliveries inbox
+	deliveries serialQueue
 
-	mu       sync.Mutex
-	manifest *contract.Manifest
-	closePod func()
-	loops    map[string]*loop
-	running  sync.WaitGroup
+	mu              sync.Mutex
+	manifest        *contract.Manifest
+	closeKubernetes func()
+	loops           map[string]*loop
+	running         sync.WaitGroup
 }
 
 var _ contract.Facts = (*Application)(nil)
 
-// Open makes an application's facts; nothing is collected before Configure. Published is called
-// after each publication.
+// Open returns an Application, which collects nothing until Configure. published is called after each publication.
 func Open(o Options, ref decision.ApplicationRef, published func(*facts.Snapshot)) *Application {
 	o.Interval = cmp.Or(o.Interval, DefaultInterval)
 	o.MaxBackOff = cmp.Or(o.MaxBackOff, DefaultMaxBackOff)
@@ -84,60 +84,69 @@ func Open(o Options, ref decision.ApplicationRef, published func(*facts.Snapshot
 	return a
 }
 
-// Snapshot is the newest state.
+// Snapshot returns the newest state.
 func (a *Application) Snapshot() *facts.Snapshot { return a.store.Snapshot() }
 
-// Recent are the last changes, oldest first.
+// Recent returns the last changes, oldest first.
 func (a *Application) Recent() []facts.Change { return a.store.Recent() }
 
 // Apply publishes changes.
 func (a *Application) Apply(c facts.Changes) *facts.Snapshot { return a.store.Apply(c) }
 
-// Configure starts what the manifest declares and stops what it does not declare any more.
+// Configure starts the collectors that the manifest declares, restarts those whose settings have changed, and stops the others.
 func (a *Application) Configure(m contract.Manifest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.ctx.Err() != nil || a.manifest != nil && a.manifest.Team == m.Team && reflect.DeepEqual(*a.manifest, m) {
+	if a.ctx.Err() != nil {
+		return
+	}
+	sameTeam := a.manifest != nil && a.manifest.Team == m.Team
+	if sameTeam && reflect.DeepEqual(*a.manifest, m) {
 		return
 	}
 	for name, l := range a.loops {
 		spec, declared := m.Collectors[name]
 		sameTiming := spec.Timeout == l.spec.Timeout && spec.Interval == l.spec.Interval
 		if !declared || l.team != m.Team || !sameTiming || !reflect.DeepEqual(spec.Settings, l.spec.Settings) {
-			l.stop()
+			l.stopAndWait()
 			delete(a.loops, name)
 			a.store.Apply(facts.Changes{At: decision.Unix(a.o.Clock.Now()), Forget: []string{name}})
 		}
 	}
-	if a.manifest == nil || a.manifest.Team != m.Team || !reflect.DeepEqual(a.manifest.Groups, m.Groups) {
-		if a.closePod != nil {
-			a.closePod()
+	if !sameTeam || !reflect.DeepEqual(a.manifest.Groups, m.Groups) {
+		if a.closeKubernetes != nil {
+			a.closeKubernetes()
 		}
-		a.closePod = a.o.Kubernetes.Open(a.ref.Namespace, a.ref.Name, m.Groups, a.listener(m.Team))
-		a.deliveries.flush() // the caller decides on the pods at once
+		a.closeKubernetes = a.o.Kubernetes.Open(a.ref.Namespace, a.ref.Name, m.Groups, a.kubernetesSink(m.Team))
+		a.deliveries.flush() // the caller needs the pods for its next decision
 	}
 	a.manifest = &m
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if a.loops[name] == nil && name != facts.Kubernetes {
-			a.start(name, m.Team, m.Collectors[name])
+			a.startLoop(name, m.Team, m.Collectors[name])
 		}
 	}
 }
 
-// listener applies what Kubernetes delivers. The first delivery is complete: a pod or node that it lacks is gone.
-func (a *Application) listener(team credentials.Team) func(facts.Changes) {
+// kubernetesSink returns the function that queues each delivery of pods and nodes for the store.
+// The first delivery is complete, so a pod or node that it lacks is removed.
+func (a *Application) kubernetesSink(team credentials.Team) func(facts.Changes) {
 	first := true
 	apply := func(c facts.Changes) {
-		admit(team, a.ref, c.Pods)
+		admitPods(team, a.ref, c.Pods)
 		if first {
-			first, c.Pods, c.Nodes = false, withGone(c.Pods, a.store.Snapshot().Pods()), withGone(c.Nodes, a.store.Snapshot().Nodes())
+			first = false
+			c.Pods = withGone(c.Pods, a.store.Snapshot().Pods())
+			c.Nodes = withGone(c.Nodes, a.store.Snapshot().Nodes())
 		}
 		a.store.Apply(c)
 		if slices.ContainsFunc(c.Reports, func(r facts.Report) bool { return r.OK }) {
 			a.markListed()
 		}
 	}
-	return func(c facts.Changes) { a.deliveries.add(func() { apply(c) }) }
+	return func(c facts.Changes) {
+		a.deliveries.enqueueCall(func() { apply(c) })
+	}
 }
 
 // withGone returns the rows, and a nil row for each name that only the table still has.
@@ -150,14 +159,16 @@ func withGone[V any](there map[string]*V, known *facts.Table[V]) map[string]*V {
 	return rows
 }
 
-func lacking(kinds map[string]collectorapi.Kind, name string) facts.Report {
+// unknownCollectorReport returns the failed report for a collector that this ACM does not have.
+func unknownCollectorReport(kinds map[string]collectorapi.Kind, name string) facts.Report {
 	return facts.Report{Collector: name, Error: fmt.Sprintf("this ACM has no collector %q; it has: %v", name, slices.Sorted(maps.Keys(kinds)))}
 }
 
-func (a *Application) start(name string, team credentials.Team, spec contract.CollectorSpec) {
+// startLoop starts a collector's loop, or reports that this ACM has no such collector.
+func (a *Application) startLoop(name string, team credentials.Team, spec contract.CollectorSpec) {
 	kind := a.o.Kinds[name]
 	if kind == nil {
-		a.store.Apply(facts.Changes{At: decision.Unix(a.o.Clock.Now()), Reports: []facts.Report{lacking(a.o.Kinds, name)}})
+		a.store.Apply(facts.Changes{At: decision.Unix(a.o.Clock.Now()), Reports: []facts.Report{unknownCollectorReport(a.o.Kinds, name)}})
 		return
 	}
 	ctx, cancel := context.WithCancel(a.ctx)
@@ -166,10 +177,10 @@ func (a *Application) start(name string, team credentials.Team, spec contract.Co
 		refresh: make(chan struct{}, 1), cancel: cancel, done: make(chan struct{}),
 	}
 	a.loops[name] = l
-	a.running.Go(func() { l.run(ctx) })
+	a.running.Go(func() { l.runUntilStopped(ctx) })
 }
 
-// Refresh has every collector begin a new collection, at the latest when the running one ends.
+// Refresh makes every collector start a new collection, at the latest when its running one ends.
 func (a *Application) Refresh() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -181,13 +192,13 @@ func (a *Application) Refresh() {
 	}
 }
 
-// Close stops everything and waits for it.
+// Close stops the deliveries from Kubernetes and all loops, and waits until they have ended.
 func (a *Application) Close() {
 	a.end()
 	a.mu.Lock()
-	if a.closePod != nil {
-		a.closePod()
-		a.closePod = nil
+	if a.closeKubernetes != nil {
+		a.closeKubernetes()
+		a.closeKubernetes = nil
 	}
 	a.mu.Unlock()
 	a.deliveries.workers.Wait()

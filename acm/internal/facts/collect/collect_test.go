@@ -129,7 +129,7 @@ func declaring(settings map[string]any, names ...string) contract.Manifest {
 
 func TestNoPodIsAskedOnceItsAddressMayBeAnothers(t *testing.T) {
 	b := newBench(t)
-	b.clock.Step(addressesLast + time.Second)
+	b.clock.Step(maxAddressAge + time.Second)
 	b.app.Configure(declaring(nil, "x"))
 	wait.For(t, "the collector's report", func() bool { return b.app.Snapshot().Collectors()["x"] != nil })
 	require.Contains(t, b.app.Snapshot().Collectors()["x"].Error, "has not heard from Kubernetes")

@@ -18,8 +18,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
-// addressesLast is for how long pods are asked, and get credentials, after the last news of Kubernetes.
-const addressesLast = 2 * time.Minute
+// maxAddressAge is how long after the last update from Kubernetes the pods' addresses are still queried, and sent credentials.
+const maxAddressAge = 2 * time.Minute
 
 // loop runs one collector of one application.
 type loop struct {
@@ -30,30 +30,32 @@ type loop struct {
 	refresh chan struct{}
 	cancel  context.CancelFunc
 	done    chan struct{}
-	// team may be nil. Shown are the credentials that the collector was made with.
-	team  credentials.Team
-	shown credentials.Folder
+	// team may be nil. credentials are those that the collector was created with.
+	team        credentials.Team
+	credentials credentials.Folder
 	// collector is nil before the first attempt. It is dropped after a panic, which may leave its state inconsistent.
 	collector collectorapi.Collector
-	// logged is the text of the last panic in the log.
-	logged string
-	// wanted is the memory that the replies of the last collection asked for.
-	wanted int
-	// kept is what its published facts count against the namespace.
+	// lastLoggedPanic is the text of the last panic that was logged.
+	lastLoggedPanic string
+	// replyBytes is how much memory the replies of the last collection needed, even if they did not get it.
+	replyBytes int
+	// kept is the memory of the published facts, which counts against the namespace.
 	kept *memory.Kept
 }
 
-func (l *loop) stop() {
+func (l *loop) stopAndWait() {
 	l.cancel()
 	<-l.done
 }
 
-func (l *loop) run(ctx context.Context) {
+// runUntilStopped collects at the interval until ctx ends. It doubles the wait after each failure, up to MaxBackOff.
+func (l *loop) runUntilStopped(ctx context.Context) {
 	defer close(l.done)
 	defer l.kept.Drop()
-	defer l.close()
+	defer l.closeCollector()
 	interval := cmp.Or(l.spec.Interval, l.o.Interval)
-	wait, listed := interval, l.listed
+	wait := interval
+	listed := l.listed
 	for {
 		select {
 		case <-listed:
@@ -61,7 +63,7 @@ func (l *loop) run(ctx context.Context) {
 		default:
 		}
 		began := l.o.Clock.Now()
-		failed := l.collect(ctx, began)
+		failed := l.collectAndReport(ctx, began)
 		if ctx.Err() != nil {
 			return
 		}
@@ -70,20 +72,23 @@ func (l *loop) run(ctx context.Context) {
 		} else {
 			wait = interval
 		}
-		if !l.pause(ctx) || !l.rest(ctx, wait-l.o.Clock.Since(began), listed) {
+		if !l.pauseIfCostly(ctx) {
+			return
+		}
+		if !l.waitForNextCollection(ctx, wait-l.o.Clock.Since(began), listed) {
 			return
 		}
 	}
 }
 
-// pause follows a costly collection, and no refresh ends it. It returns false when the loop has ended.
-func (l *loop) pause(ctx context.Context) bool {
-	pause := l.o.Pauses.after(l.ref.Namespace, l.wanted, l.o.Clock.Now())
+// pauseIfCostly sleeps after a collection with large replies. Refresh does not end this sleep. It returns false if ctx ends meanwhile.
+func (l *loop) pauseIfCostly(ctx context.Context) bool {
+	pause := l.o.Pauses.reservePause(l.ref.Namespace, l.replyBytes, l.o.Clock.Now())
 	return pause == 0 || await.Sleep(ctx, l.o.Clock, pause)
 }
 
-// rest waits for the interval, a refresh, or the first list of pods. It returns false when the loop has ended.
-func (l *loop) rest(ctx context.Context, wait time.Duration, listed <-chan struct{}) bool {
+// waitForNextCollection waits for the interval, a Refresh, or the first list of pods. It returns false if ctx ends first.
+func (l *loop) waitForNextCollection(ctx context.Context, wait time.Duration, listed <-chan struct{}) bool {
 	timer := l.o.Clock.NewTimer(max(wait, 0))
 	defer timer.Stop()
 	select {
@@ -96,75 +101,81 @@ func (l *loop) rest(ctx context.Context, wait time.Duration, listed <-chan struc
 	return true
 }
 
-// collect publishes one attempt and says whether it failed as a whole.
-func (l *loop) collect(ctx context.Context, began time.Time) bool {
-	err := l.attempt(ctx, began, true)
+// collectAndReport collects once, or twice if a pod may accept another login.
+// It publishes the facts or the error, and returns true if the collector failed as a whole.
+func (l *loop) collectAndReport(ctx context.Context, began time.Time) bool {
+	err := l.tryCollect(ctx, began, true)
 	if errors.Is(err, errOtherLogin) {
-		err = l.attempt(ctx, began, false)
+		err = l.tryCollect(ctx, began, false)
 	}
 	if err == nil || ctx.Err() != nil {
 		return false
 	}
-	l.publish(facts.Report{Collector: l.name, AsOf: decision.Unix(began), Error: err.Error()})
+	l.publishReport(facts.Report{Collector: l.name, AsOf: decision.Unix(began), Error: err.Error()})
 	return true
 }
 
 var errOtherLogin = errors.New("a pod may accept another login")
 
-// attempt publishes what is found. A panic is an error: the loops of all other applications must go on.
-func (l *loop) attempt(ctx context.Context, began time.Time, mayRepeat bool) (err error) {
+// tryCollect runs the collector and publishes its facts.
+// With mayRepeat, it returns errOtherLogin instead if another login is worth trying.
+// A panic becomes an error, since the loops of all other applications must go on.
+func (l *loop) tryCollect(ctx context.Context, began time.Time, mayRepeat bool) (err error) {
 	defer recovery.Catch(func(p *recovery.Panic) {
-		l.log(p)
-		l.close()
+		l.logPanic(p)
+		l.closeCollector()
 		err = fmt.Errorf("a fault of this ACM, whose log says where: %w", p)
 	})
-	pods := l.store.Snapshot() // the credentials are for these, and for no pod that comes meanwhile
-	if k := pods.Collectors()[facts.Kubernetes]; k.Delivered() && decision.Unix(began)-k.AsOf > addressesLast.Seconds() {
-		l.close()
+	pods := l.store.Snapshot() // the credentials are for these pods, and not for one that appears meanwhile
+	kubernetes := pods.Collectors()[facts.Kubernetes]
+	if kubernetes.Delivered() && decision.Unix(began)-kubernetes.AsOf > maxAddressAge.Seconds() {
+		l.closeCollector()
 		return errors.New("the ACM has not heard from Kubernetes lately, so the pods' addresses may be others' by now")
 	}
 	settings, shown, err := withCredentials(ctx, l.team, l.ref, l.name, pods, l.spec.Settings)
-	if err != nil || !shown.Same(l.shown) {
-		l.close() // its connections have the old ones
+	if err != nil || !shown.Same(l.credentials) {
+		l.closeCollector() // its connections use the old credentials
 	}
 	if err != nil {
 		return err
 	}
 	if l.collector == nil {
-		l.collector, l.shown = l.kind(l.ref, settings), shown
+		l.collector = l.kind(l.ref, settings)
+		l.credentials = shown
 	}
 	ctx, end := memory.Replies.Allow(ctx, l.ref.Namespace)
 	defer end()
 	found, err := l.collector.Collect(ask.WithTimeout(ctx, l.spec.Timeout), pods, began)
-	l.wanted = memory.AllowanceOf(ctx).Wanted()
+	l.replyBytes = memory.AllowanceOf(ctx).Wanted()
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	if worthRepeating(l.team, l.ref, l.name, shown, pods, found) && mayRepeat {
+	if learnLogins(l.team, l.ref, l.name, shown, pods, found) && mayRepeat {
 		return errOtherLogin
 	}
 	if err := l.kept.Replace(memory.AllowanceOf(ctx).Spent()); err != nil {
-		l.close() // it may remember what it found
+		l.closeCollector() // the collector may cache the facts that did not fit
 		return err
 	}
-	l.publish(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
+	l.publishReport(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
 	return nil
 }
 
-func (l *loop) publish(r facts.Report) {
+func (l *loop) publishReport(r facts.Report) {
 	l.store.Apply(facts.Changes{At: decision.Unix(l.o.Clock.Now()), Reports: []facts.Report{r}})
 }
 
-// log tells of a panic once, however often the same one comes again.
-func (l *loop) log(p *recovery.Panic) {
-	if text := p.Error(); text != l.logged {
-		l.logged = text
+// logPanic logs a panic, unless it is the same as the last one.
+func (l *loop) logPanic(p *recovery.Panic) {
+	if text := p.Error(); text != l.lastLoggedPanic {
+		l.lastLoggedPanic = text
 		l.o.Log.Error(p, "collector panicked", "namespace", l.ref.Namespace, "application", l.ref.Name, "collector", l.name, "stack", p.Stack)
 	}
 }
 
-func (l *loop) close() {
-	defer recovery.Catch(l.log)
+// closeCollector closes and drops the collector, so that the next attempt creates a new one.
+func (l *loop) closeCollector() {
+	defer recovery.Catch(l.logPanic)
 	if c := l.collector; c != nil {
 		l.collector = nil
 		c.Close()

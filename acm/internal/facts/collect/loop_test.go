@@ -31,9 +31,9 @@ func TestPause(t *testing.T) {
 		clock := clocktesting.NewFakeClock(t0)
 		app := Open(Options{Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: "pause"}, nil)
 		l := &loop{Application: app, name: "x", collector: bytes, kept: new(memory.Pool).Kept("pause")}
-		l.collect(t.Context(), t0)
+		l.collectAndReport(t.Context(), t0)
 		ended := make(chan bool, 1)
-		go func() { ended <- l.pause(t.Context()) }()
+		go func() { ended <- l.pauseIfCostly(t.Context()) }()
 		if want > 0 {
 			wait.For(t, "the pause", clock.HasWaiters)
 			clock.Step(want - time.Millisecond)
@@ -48,11 +48,11 @@ func TestPause(t *testing.T) {
 func TestPauses(t *testing.T) {
 	t.Run("those of a namespace add up", func(t *testing.T) {
 		var p Pauses
-		require.Equal(t, time.Second, p.after("a", bytesPerPause, t0))
-		require.Equal(t, 2*time.Second, p.after("a", bytesPerPause, t0))
-		require.Zero(t, p.after("a", costly, t0), "a small application of that namespace")
-		require.Equal(t, time.Second, p.after("b", bytesPerPause, t0), "another namespace")
-		require.Equal(t, time.Second, p.after("a", bytesPerPause, t0.Add(time.Minute)))
+		require.Equal(t, time.Second, p.reservePause("a", bytesPerPause, t0))
+		require.Equal(t, 2*time.Second, p.reservePause("a", bytesPerPause, t0))
+		require.Zero(t, p.reservePause("a", costly, t0), "a small application of that namespace")
+		require.Equal(t, time.Second, p.reservePause("b", bytesPerPause, t0), "another namespace")
+		require.Equal(t, time.Second, p.reservePause("a", bytesPerPause, t0.Add(time.Minute)))
 	})
 }
 
@@ -64,7 +64,7 @@ func TestKeptFacts(t *testing.T) {
 		clock := clocktesting.NewFakeClock(t0)
 		app := Open(Options{Kinds: kinds, Clock: clock, Log: logr.Discard()}, decision.ApplicationRef{Namespace: namespace}, func(s *facts.Snapshot) { published <- s })
 		t.Cleanup(app.Close)
-		app.start("x", nil, contract.CollectorSpec{})
+		app.startLoop("x", nil, contract.CollectorSpec{})
 		wait.For(t, "the end of the collection", clock.HasWaiters)
 		return app, (<-published).Collectors()["x"].Collector
 	}

@@ -16,25 +16,25 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
-// Once runs each collector of a manifest one time, on the given pods and nodes.
+// Once runs each collector of a manifest one time on the given pods and nodes, and returns the resulting snapshot.
 func Once(ctx context.Context, kinds map[string]collectorapi.Kind, clk clock.PassiveClock, a decision.ApplicationRef, m contract.Manifest, pods facts.Changes) *facts.Snapshot {
 	store := facts.NewStore(nil)
 	pods.At = decision.Unix(clk.Now())
 	pods.Reports = []facts.Report{{Collector: facts.Kubernetes, OK: true, AsOf: pods.At}}
-	admit(m.Team, a, pods.Pods)
+	admitPods(m.Team, a, pods.Pods)
 	store.Apply(pods)
 	for _, name := range slices.Sorted(maps.Keys(m.Collectors)) {
 		if name == facts.Kubernetes {
 			continue
 		}
 		if kinds[name] == nil {
-			store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{lacking(kinds, name)}})
+			store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{unknownCollectorReport(kinds, name)}})
 			continue
 		}
 		began := clk.Now()
-		found, again, err := once(ctx, kinds[name], m, a, name, store.Snapshot(), began)
+		found, again, err := runCollectorOnce(ctx, kinds[name], m, a, name, store.Snapshot(), began)
 		if again {
-			found, _, err = once(ctx, kinds[name], m, a, name, store.Snapshot(), began)
+			found, _, err = runCollectorOnce(ctx, kinds[name], m, a, name, store.Snapshot(), began)
 		}
 		report := facts.Report{Collector: name, AsOf: decision.Unix(began), OK: true, Facts: found}
 		if err != nil {
@@ -45,7 +45,8 @@ func Once(ctx context.Context, kinds map[string]collectorapi.Kind, clk clock.Pas
 	return store.Snapshot()
 }
 
-func once(
+// runCollectorOnce creates a collector, collects, and closes it. again is true if a pod may accept another login.
+func runCollectorOnce(
 	ctx context.Context, kind collectorapi.Kind, m contract.Manifest, a decision.ApplicationRef, name string, pods *facts.Snapshot, now time.Time,
 ) (found *facts.Facts, again bool, err error) {
 	settings, shown, err := withCredentials(ctx, m.Team, a, name, pods, m.Collectors[name].Settings)
@@ -58,5 +59,8 @@ func once(
 		ctx = memory.Allow(ctx)
 	}
 	found, err = c.Collect(ask.WithTimeout(ctx, m.Collectors[name].Timeout), pods, now)
-	return found, err == nil && worthRepeating(m.Team, a, name, shown, pods, found), err
+	if err != nil {
+		return found, false, err
+	}
+	return found, learnLogins(m.Team, a, name, shown, pods, found), nil
 }

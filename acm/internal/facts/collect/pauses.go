@@ -9,16 +9,18 @@ import (
 const (
 	// costly is how many bytes the replies of a collection may take before a pause follows. Large replies cost CPU that all teams share.
 	costly = 16 << 20
-	// bytesPerPause is how many of them cost a second of that pause. So the longest leaves facts younger than the shipped bundles ask.
+	// bytesPerPause is how many bytes of replies cost one second of pause.
+	// Even the longest pause leaves the facts younger than the shipped bundles require.
 	bytesPerPause = 128 << 20
 )
 
-// Pauses follow costly collections. Those of one namespace add up: a team can have any number of applications.
+// Pauses computes the pauses after costly collections.
+// The pauses of one namespace add up, since a team can have any number of applications.
 // The zero value is ready, and safe for concurrent use.
 type Pauses struct{ ends quota.Table[time.Time] }
 
-// after is how long to pause after a collection whose replies took so many bytes.
-func (p *Pauses) after(namespace string, bytes int, now time.Time) (pause time.Duration) {
+// reservePause returns how long to pause after a collection with replies of that size, and adds that to the namespace's pauses.
+func (p *Pauses) reservePause(namespace string, bytes int, now time.Time) (pause time.Duration) {
 	if bytes <= costly {
 		return 0
 	}

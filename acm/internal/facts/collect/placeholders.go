@@ -9,17 +9,20 @@ import (
 )
 
 var (
-	placeholder = regexp.MustCompile(`\{[A-Za-z_]+\}`)
-	known       = []string{"application", "namespace"}
+	placeholder       = regexp.MustCompile(`\{[A-Za-z_]+\}`)
+	knownPlaceholders = []string{"application", "namespace"}
 )
 
-// Placeholders warns of likely misspellings of {application} and {namespace}, such as {app} or {ns}. Other words in
-// braces may be intended, as in route="/users/{id}".
+// Placeholders returns a warning for each likely misspelling of {application} or {namespace}, such as {app} or {ns}.
+// Other words in braces may be intended, as in route="/users/{id}".
 func Placeholders(at, text string) (doubts []string) {
 	for _, found := range placeholder.FindAllString(text, -1) {
 		word := strings.ToLower(strings.Trim(found, "{}"))
-		for _, name := range known {
-			if found != "{"+name+"}" && (abbreviates(word, name) || levenshtein.ComputeDistance(word, name) <= 2) {
+		for _, name := range knownPlaceholders {
+			if found == "{"+name+"}" {
+				continue
+			}
+			if isAbbreviationOf(word, name) || levenshtein.ComputeDistance(word, name) <= 2 {
 				doubts = append(doubts, fmt.Sprintf("%s: %s stays as it is; did you mean {%s}?", at, found, name))
 			}
 		}
@@ -27,8 +30,8 @@ func Placeholders(at, text string) (doubts []string) {
 	return doubts
 }
 
-// abbreviates tells whether a word is a name with letters left out.
-func abbreviates(word, name string) bool {
+// isAbbreviationOf reports whether a word is the name with some letters left out.
+func isAbbreviationOf(word, name string) bool {
 	for _, letter := range name {
 		word = strings.TrimPrefix(word, string(letter))
 	}

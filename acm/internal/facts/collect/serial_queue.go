@@ -2,29 +2,33 @@ package collect
 
 import "sync"
 
-// inbox runs functions in order, and keeps nobody waiting who adds one. One watch delivers the pods of all applications.
-// It must not wait for an application whose store is busy with a huge reply or request.
-type inbox struct {
+// serialQueue runs functions in order, in a goroutine of its own, so adding one never blocks.
+// One watch delivers the pods of all applications, and must not wait for an application whose store is busy with a huge reply or request.
+type serialQueue struct {
 	mu      sync.Mutex
 	waiting []func()
 	working bool
 	workers sync.WaitGroup
 }
 
-func (in *inbox) add(do func()) {
+// enqueueCall queues a function, and starts the worker unless it runs.
+func (in *serialQueue) enqueueCall(do func()) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.waiting = append(in.waiting, do); !in.working {
+	in.waiting = append(in.waiting, do)
+	if !in.working {
 		in.working = true
-		in.workers.Go(in.work)
+		in.workers.Go(in.runUntilEmpty)
 	}
 }
 
-func (in *inbox) work() {
+// runUntilEmpty calls the queued functions, and returns when none are left.
+func (in *serialQueue) runUntilEmpty() {
 	for {
 		in.mu.Lock()
 		batch := in.waiting
-		in.waiting, in.working = nil, len(batch) > 0
+		in.waiting = nil
+		in.working = len(batch) > 0
 		in.mu.Unlock()
 		if len(batch) == 0 {
 			return
@@ -35,9 +39,9 @@ func (in *inbox) work() {
 	}
 }
 
-// flush returns when all that was added before has run.
-func (in *inbox) flush() {
+// flush returns once all functions that were queued before have run.
+func (in *serialQueue) flush() {
 	done := make(chan struct{})
-	in.add(func() { close(done) })
+	in.enqueueCall(func() { close(done) })
 	<-done
 }

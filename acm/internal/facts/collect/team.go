@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
-// withCredentials adds the team's present credentials to a copy of the settings. The team may be nil.
+// withCredentials returns a copy of the settings with the team's current credentials, and those credentials. The team may be nil.
 func withCredentials(
 	ctx context.Context, team credentials.Team, a decision.ApplicationRef, name string, s *facts.Snapshot, settings map[string]any,
 ) (map[string]any, credentials.Folder, error) {
@@ -20,10 +20,11 @@ func withCredentials(
 	return collectorapi.WithCredentials(settings, folder.Given), folder, err
 }
 
-// admit prepares rows that nobody has seen yet. The team may be nil.
-func admit(team credentials.Team, a decision.ApplicationRef, pods map[string]*facts.Pod) {
+// admitPods lets the team set each pod's ports, or mark it as not to be queried. The rows must not be published yet. The team may be nil.
+func admitPods(team credentials.Team, a decision.ApplicationRef, pods map[string]*facts.Pod) {
+	learner, learns := team.(credentials.Learner)
 	for _, p := range pods {
-		switch learner, learns := team.(credentials.Learner); {
+		switch {
 		case p == nil:
 		case learns:
 			learner.AdmitTo(a, p)
@@ -33,8 +34,9 @@ func admit(team credentials.Team, a decision.ApplicationRef, pods map[string]*fa
 	}
 }
 
-// worthRepeating says whether a pod has refused its login, and another one is ready. The team may be nil.
-func worthRepeating(team credentials.Team, a decision.ApplicationRef, collector string, shown credentials.Folder, s *facts.Snapshot, found *facts.Facts) bool {
+// learnLogins lets the team record which pods accepted their login.
+// It returns true if a pod has refused its login, and another one is ready. The team may be nil.
+func learnLogins(team credentials.Team, a decision.ApplicationRef, collector string, shown credentials.Folder, s *facts.Snapshot, found *facts.Facts) bool {
 	learner, learns := team.(credentials.Learner)
 	return learns && found != nil && learner.Learn(a, collector, shown, s.Pods(), found)
 }

@@ -21,7 +21,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/zookeeper"
 )
 
-// Kinds look into applications; package bundle knows their names. Secrets is the directory that --secrets names.
+// Kinds returns the collectors that query applications, by name. Package bundle lists the same names.
+// secrets is the directory of --secrets.
 func Kinds(secrets string) map[string]collectorapi.Kind {
 	return map[string]collectorapi.Kind{
 		"elasticsearch": elasticsearch.Kind(secrets),
@@ -44,7 +45,7 @@ func Kinds(secrets string) map[string]collectorapi.Kind {
 	}
 }
 
-// Actions meet needs without an agent, by the name of the system's collector.
+// Actions returns the built-in actions, which meet needs without an agent, by the name of the system's collector.
 func Actions() map[string]agent.Act {
 	return map[string]agent.Act{
 		"elasticsearch": elasticsearch.Act, "etcd": etcd.Act, "mongodb": mongodb.Act, "mysql": mysql.Act, "patroni": patroni.Act,

@@ -10,10 +10,10 @@ import (
 	"assent.dev/assent/acm/internal/systems/etcd"
 )
 
-// Kinds are those of `make demo`, which does not wait for the other databases' clients to compile.
+// Kinds returns only the collectors for `make demo`, which then need not compile the other databases' clients.
 func Kinds(secrets string) map[string]collectorapi.Kind {
 	return map[string]collectorapi.Kind{"etcd": etcd.Kind(secrets), "http": httpjson.Kind(secrets), "prometheus": prometheus.Kind(secrets)}
 }
 
-// Actions are etcd's.
+// Actions returns only etcd's built-in actions.
 func Actions() map[string]agent.Act { return map[string]agent.Act{"etcd": etcd.Act} }

@@ -10,84 +10,89 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// cluster is what one address tells of the whole application. What it does not tell is nil.
-type cluster struct {
+// clusterFacts are the facts about the whole application from the request cluster. A fact that it does not give is nil.
+type clusterFacts struct {
 	members  map[string]*facts.Member
 	shards   map[string]*facts.Shard
 	election *leadership
 	raw      map[string]any
-	// unknown says why something is missing, by name.
+	// unknown has the reason for each missing fact, by name.
 	unknown map[string]any
 }
 
+// leadership is the result of the mapping cluster.election.
 type leadership struct {
 	Leader     string `json:"leader"`
 	InProgress bool   `json:"in_progress"`
 }
 
-func (c *collection) askCluster(ctx context.Context, q *ClusterQuestion) *cluster {
-	told := &cluster{unknown: map[string]any{}}
+// queryCluster sends the request cluster, and runs each of its mappings on the answer.
+func (c *collection) queryCluster(ctx context.Context, q *ClusterRequest) *clusterFacts {
+	found := &clusterFacts{unknown: map[string]any{}}
 	ctx, cancel := ask.Within(ctx, ask.Timeout)
 	defer cancel()
-	said, err := c.get(ctx, Question{URL: q.URL, Headers: q.Headers, Method: q.Method, Body: q.Body, Status: q.Status, Credentials: true}, "", nil, "")
+	reply, err := c.sendRequest(ctx, Request{URL: q.URL, Headers: q.Headers, Method: q.Method, Body: q.Body, Status: q.Status, Credentials: true}, "", nil, "")
 	if err != nil {
-		told.unknown["cluster"] = bound.Reason(err)
-		return told
+		found.unknown["cluster"] = bound.Reason(err)
+		return found
 	}
-	told.raw = read[map[string]any](ctx, told, "raw", q.Raw, said)
-	told.election = read[*leadership](ctx, told, "election", q.Election, said)
-	told.shards = read[map[string]*facts.Shard](ctx, told, "shards", q.Shards, said, withoutNulls)
-	if why := incomplete(told.shards); why != "" {
-		told.shards, told.unknown["shards"] = nil, why
+	found.raw = mapClusterFact[map[string]any](ctx, found, "raw", q.Raw, reply)
+	found.election = mapClusterFact[*leadership](ctx, found, "election", q.Election, reply)
+	found.shards = mapClusterFact[map[string]*facts.Shard](ctx, found, "shards", q.Shards, reply, rejectNullsInShards)
+	if why := whyShardsIncomplete(found.shards); why != "" {
+		found.shards = nil
+		found.unknown["shards"] = why
 	}
-	for pod, row := range read[map[string]any](ctx, told, "members", q.Members, said) {
-		if told.members == nil {
-			told.members = map[string]*facts.Member{}
+	for pod, row := range mapClusterFact[map[string]any](ctx, found, "members", q.Members, reply) {
+		if found.members == nil {
+			found.members = map[string]*facts.Member{}
 		}
 		m, err := memberOf(row)
 		if err != nil {
 			m = &facts.Member{Unknown: map[string]string{"healthy": err.Error()}}
 		}
-		q.Members.forgetGuesses(ctx, m, said)
-		told.members[pod] = m
+		q.Members.forgetGuesses(ctx, m, reply)
+		found.members[pod] = m
 	}
-	return told
+	return found
 }
 
-// read maps one fact; its zero value, with the reason in unknown, when the answer does not fit.
-func read[T any](ctx context.Context, told *cluster, name string, m Mapping, said answer, checks ...func(value any) error) T {
+// mapClusterFact runs one mapping, and decodes its result.
+// If that or a check fails, it stores the reason in found.unknown and returns the zero value.
+func mapClusterFact[T any](ctx context.Context, found *clusterFacts, name string, m Mapping, reply answer, checks ...func(value any) error) T {
 	var fact, none T
-	value, err := said.mapped(ctx, m)
+	value, err := reply.applyMapping(ctx, m)
 	for _, check := range checks {
 		err = cmp.Or(err, check(value))
 	}
 	if err == nil && value != nil {
-		err = into(value, &fact)
+		err = decodeInto(value, &fact)
 	}
 	if err != nil {
-		told.unknown[name] = bound.Reason(err)
+		found.unknown[name] = bound.Reason(err)
 		return none
 	}
 	return fact
 }
 
-// withoutNulls refuses a shard with a null in any field but the leader. A null would read as min_in_sync 0, or as a
-// copy without a name.
-func withoutNulls(value any) error {
+// rejectNullsInShards returns an error if a shard has a null in any field but the leader.
+// A null would read as min_in_sync 0, or as a copy without a name.
+func rejectNullsInShards(value any) error {
 	shards, _ := value.(map[string]any)
 	for id, value := range shards {
 		shard, _ := value.(map[string]any)
-		for field, told := range shard {
-			if field != "leader" && facts.Known(told) == nil {
-				return fmt.Errorf("shard %s: %s: %s", id, field, notTold)
+		for field, fieldValue := range shard {
+			if field != "leader" && facts.Known(fieldValue) == nil {
+				return fmt.Errorf("shard %s: %s: %s", id, field, notInAnswer)
 			}
 		}
 	}
 	return nil
 }
 
-// incomplete says what a shard lacks. Without all of them nobody could tell what a pod holds.
-func incomplete(shards map[string]*facts.Shard) string {
+// whyShardsIncomplete returns a message if a shard lacks replicas or in_sync, and otherwise "".
+// Without every shard, it is unknown which data a pod has.
+func whyShardsIncomplete(shards map[string]*facts.Shard) string {
 	for id, s := range shards {
 		if s == nil || s.Replicas == nil || s.InSync == nil {
 			return fmt.Sprintf("shard %s: want {leader, replicas: [pod], in_sync: [pod], min_in_sync}", id)
@@ -96,9 +101,9 @@ func incomplete(shards map[string]*facts.Shard) string {
 	return ""
 }
 
-// observe gives the election as the cluster tells it, else by who takes itself for the leader.
-func (c *Collector) observe(members map[string]*facts.Member, told *cluster, now float64) *facts.Election {
-	if e := told.election; e != nil {
+// observeElection returns the election from the mapping cluster.election. Without that mapping, it goes by the members' roles.
+func (c *Collector) observeElection(members map[string]*facts.Member, found *clusterFacts, now float64) *facts.Election {
+	if e := found.election; e != nil {
 		return c.election.Observe(e.Leader, 0, e.InProgress, now)
 	}
 	if q := c.settings.Cluster; q != nil && q.Election.code != nil {

@@ -18,28 +18,30 @@ const (
 	portAnnotation = "assent.dev/http-port"
 )
 
-// Collector asks one application.
+// Collector sends the HTTP requests of one application.
 type Collector struct {
 	application decision.ApplicationRef
 	port        int
 	settings    *Settings
 	invalid     error
-	// ofTeam: a Policy is in force, whose mappings run in a sandbox.
+	// ofTeam is true if a Policy is in force. The mappings then run in a sandbox.
 	ofTeam bool
-	// web shows the application's credentials, and anonymous none.
+	// web sends the application's credentials, and anonymous sends none.
 	web, anonymous *web.Client
-	// fields are those of members that some pod has told.
+	// fields are the members' fields that the mapping has given for any pod so far.
 	fields   map[string]bool
 	election election.Tracker
 }
 
-// Kind makes collectors. What the servers want to see is in the folder <dir>/<namespace>/<application>: username and
-// password, or token, and ca.crt for https. An empty dir means that they want nothing.
+// Kind returns the constructor of this collector.
+// The servers' credentials are in the folder <dir>/<namespace>/<application>: username and password, or token, and ca.crt for https.
+// An empty dir means no credentials.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		secrets := collectorapi.Credentials(dir, a, settings)
 		c := &Collector{application: a, port: collectorapi.Port(settings, defaultPort), web: web.New(secrets, a.Namespace), fields: map[string]bool{}}
-		c.anonymous, c.ofTeam = web.New(secrets.Anonymous(), a.Namespace), secrets.Given != nil
+		c.anonymous = web.New(secrets.Anonymous(), a.Namespace)
+		c.ofTeam = secrets.Given != nil
 		c.settings, c.invalid = Parse(settings)
 		return c
 	}
@@ -55,14 +57,14 @@ func (c *Collector) Close() {
 type collection struct {
 	*Collector
 	pods *facts.Snapshot
-	// addresses are $pods.
+	// addresses are the pods' IP addresses by name, which mappings read as $pods.
 	addresses map[string]any
-	more      further
+	more      moreResults
 	shards    shardReports
 }
 
-// Collect asks all pods and all addresses at the same time, and then for each item of their answers. It fails when the settings are
-// wrong; who does not answer is unknown.
+// Collect sends the requests to all pods and URLs at the same time, and then the requests for each item of their answers.
+// It fails only if the settings are invalid. The facts of a server that does not answer are unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	if c.invalid != nil {
 		return nil, c.invalid
@@ -70,43 +72,45 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	if c.ofTeam {
 		ctx = context.WithValue(ctx, teamKey{}, c.application.Namespace)
 	}
-	run := &collection{Collector: c, pods: s, addresses: map[string]any{}, more: further{raw: map[string]any{}, unknown: map[string]any{}}}
+	run := &collection{Collector: c, pods: s, addresses: map[string]any{}, more: moreResults{raw: map[string]any{}, unknown: map[string]any{}}}
 	for name, p := range s.Pods().All() {
 		run.addresses[name] = p.IP
 	}
 	f := &facts.Facts{Replace: true}
 	raw, unknown := map[string]any{}, map[string]any{}
 	var asked recovery.Group
-	told := &cluster{}
+	fromCluster := &clusterFacts{}
 	if q := c.settings.Cluster; q != nil {
-		asked.Go(func() { told = run.askCluster(ctx, q) })
+		asked.Go(func() { fromCluster = run.queryCluster(ctx, q) })
 	}
 	for name, q := range c.settings.More {
 		if q.Each == "" {
-			asked.Go(func() { run.askMore(ctx, name) })
+			asked.Go(func() { run.queryMore(ctx, name) })
 		}
 	}
 	if q := c.settings.Pod; q != nil {
-		f.Members = run.askPods(ctx, q, raw, unknown)
+		f.Members = run.queryPods(ctx, q, raw, unknown)
 	}
 	asked.Wait()
 	if f.Members == nil {
-		f.Members = told.members
+		f.Members = fromCluster.members
 	}
-	maps.Copy(raw, told.raw)
-	maps.Copy(unknown, told.unknown)
+	maps.Copy(raw, fromCluster.raw)
+	maps.Copy(unknown, fromCluster.unknown)
 	for name := range c.settings.More {
-		delete(raw, name) // a key of the cluster's answer must not pass for the answer to this question
+		delete(raw, name) // a key of the cluster's answer must not pass for the answer to this request
 	}
 	maps.Copy(raw, run.more.raw)
 	maps.Copy(unknown, run.more.unknown)
 	f.Members = run.completeMembers(ctx, f.Members, raw, unknown)
-	if f.Shards = told.shards; c.settings.mergesShards() {
-		f.Shards = run.shards.merged(f.Members, unknown)
+	f.Shards = fromCluster.shards
+	if c.settings.mergesShards() {
+		f.Shards = run.shards.mergeAll(f.Members, unknown)
 	}
 	if len(unknown) > 0 {
 		raw["unknown"] = unknown
 	}
-	f.Raw, f.Election = raw, c.observe(f.Members, told, decision.Unix(now))
+	f.Raw = raw
+	f.Election = c.observeElection(f.Members, fromCluster, decision.Unix(now))
 	return f, nil
 }

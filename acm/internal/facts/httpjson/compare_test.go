@@ -18,7 +18,7 @@ func mapped(t *testing.T, program, answer string) (string, error) {
 	require.NoError(t, json.Unmarshal(source, &m))
 	var says any
 	require.NoError(t, json.Unmarshal([]byte(answer), &says))
-	value, err := m.run(t.Context(), says, variables{Pod: "db-0"})
+	value, err := m.applyTo(t.Context(), says, variables{Pod: "db-0"})
 	if err != nil {
 		return "", err
 	}

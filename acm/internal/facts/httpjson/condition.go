@@ -6,14 +6,14 @@ import (
 )
 
 // CheckCondition returns an error if the text is no jq program.
-func CheckCondition(program string) error {
-	_, err := mappingOf(program)
+func CheckCondition(source string) error {
+	_, err := mappingOf(source)
 	return err
 }
 
-// Holds reports whether a team's jq program gives true for a body. A body that is no JSON is a text to the program.
-func Holds(ctx context.Context, namespace, program string, body []byte) (bool, error) {
-	m, err := mappingOf(program)
+// Holds reports whether a team's jq program gives true for a body. The program gets a body that is no JSON as a string.
+func Holds(ctx context.Context, namespace, source string, body []byte) (bool, error) {
+	m, err := mappingOf(source)
 	if err != nil {
 		return false, err
 	}
@@ -21,15 +21,16 @@ func Holds(ctx context.Context, namespace, program string, body []byte) (bool, e
 	if json.Valid(body) {
 		answer = json.RawMessage(body) // only the sandbox decodes it
 	}
-	value, err := m.inSandbox(ctx, namespace, answer, variables{}, false)
+	value, err := m.applyInSandbox(ctx, namespace, answer, variables{}, false)
 	return value == true, err
 }
 
-func mappingOf(program string) (m Mapping, _ error) {
-	source, err := json.Marshal(program)
+// mappingOf compiles a jq program.
+func mappingOf(source string) (m Mapping, _ error) {
+	quoted, err := json.Marshal(source)
 	if err != nil {
 		return m, err
 	}
-	err = m.UnmarshalJSON(source)
+	err = m.UnmarshalJSON(quoted)
 	return m, err
 }

@@ -13,66 +13,55 @@ import (
 )
 
 const (
-	// maxItems may be in one list, and maxItemRequests in those of all pods together.
+	// maxItems bounds one list for "each", and maxItemRequests bounds the lists of all pods together.
 	maxItems, maxItemRequests = 100, 1000
-	// eachTimeout bounds all requests of one question for each item.
+	// eachTimeout bounds the time for all items of one request with "each".
 	eachTimeout = 2 * time.Second
 )
 
+// checkEach validates the setting "each" of one request, and its use of {item}.
 func (m More) checkEach(name string) error {
 	q := m[name]
 	earlier, known := m[q.Each]
-	switch origin := urlParts.FindStringSubmatch(q.URL); {
-	case (q.Each != "") != strings.Contains(q.Path+q.URL+string(q.Body), "{item}"):
+	origin := urlParts.FindStringSubmatch(q.URL)
+	usesItem := strings.Contains(q.Path+q.URL+string(q.Body), "{item}")
+	switch {
+	case (q.Each != "") != usesItem:
 		return fmt.Errorf(`more.%s: want "each" together with {item} in the path or url, or in the body`, name)
 	case q.Each == "":
 	case !known || earlier.Each != "" || earlier.Raw.code == nil:
 		return fmt.Errorf(`more.%s.each: %q, want the name of another request in "more" that has "raw" and no "each"`, name, q.Each)
 	case origin != nil && strings.Contains(origin[1], "{item}"):
 		return fmt.Errorf("more.%s.url: an answer may not choose the host; put {item} into the path or the query", name)
-	case (q.Path == "") != (earlier.Path == "") || q.byPod() != earlier.byPod():
+	case (q.Path == "") != (earlier.Path == "") || q.isPerPod() != earlier.isPerPod():
 		return fmt.Errorf(`more.%s: want the same kind of address as %s has: both a "path", or both a "url", with or without {pod}`, name, q.Each)
 	}
 	return nil
 }
 
-// itemRequest is one request of a question for each item.
+// itemRequest is one item of a pod's list. text is the item as it appears in a URL.
 type itemRequest struct {
 	pod, text string
 	item      any
 }
 
-// askEach puts a question for each item of the lists, which are by pod as the earlier answers were. A pod's result has all its
-// items or none, so that a rule over every item misses no bad one.
-func (c *collection) askEach(ctx context.Context, name string, lists map[string]ask.Answer[any]) {
+// queryEachItem sends a request once for each item of the lists, which are keyed by pod like the earlier answers.
+// A pod's result has all its items or none, so that a rule over every item misses no bad one.
+func (c *collection) queryEachItem(ctx context.Context, name string, lists map[string]ask.Answer[any]) {
 	q := c.settings.More[name]
 	ctx, cancel := ask.Within(ctx, eachTimeout)
 	defer cancel()
-	var requests []itemRequest
-	failed := map[string]ask.Answer[answer]{}
-	for pod, list := range lists {
-		if list.Value == nil {
-			failed[pod] = ask.Answer[answer]{Refused: list.Refused, Failure: list.Failure}
-		} else if items, err := itemsOf(*list.Value, pod); err != nil {
-			failed[pod] = ask.Answer[answer]{Failure: fmt.Sprintf("more.%s.raw %v", q.Each, err)}
-		} else {
-			requests = append(requests, items...)
-		}
-	}
-	if len(requests) > maxItemRequests {
-		for pod := range lists {
-			failed[pod] = ask.Answer[answer]{Failure: fmt.Sprintf("more.%s.raw gives %d items for all pods, want at most %d", q.Each, len(requests), maxItemRequests)}
-		}
-		requests = nil
-	}
+	requests, failed := itemRequestsOf(lists, q.Each)
 	values, errs := make([]any, len(requests)), make([]error, len(requests))
 	inParallel(len(requests), func(i int) {
 		r := requests[i]
-		var a answer
-		if a, errs[i] = c.get(ctx, q, r.pod, r.item, r.text); errs[i] == nil {
-			c.shards.add(ctx, q.Shards, r.pod, ask.Answer[answer]{Value: &a})
-			values[i], errs[i] = a.mapped(ctx, q.Raw)
+		a, err := c.sendRequest(ctx, q, r.pod, r.item, r.text)
+		if err != nil {
+			errs[i] = err
+			return
 		}
+		c.shards.addAnswer(ctx, q.Shards, r.pod, ask.Answer[answer]{Value: &a})
+		values[i], errs[i] = a.applyMapping(ctx, q.Raw)
 	})
 	for i, r := range requests {
 		if _, has := failed[r.pod]; errs[i] != nil && !has {
@@ -81,19 +70,46 @@ func (c *collection) askEach(ctx context.Context, name string, lists map[string]
 	}
 	for pod := range lists {
 		if a, has := failed[pod]; has {
-			c.shards.add(ctx, q.Shards, pod, a)
-			c.more.put(nil, errors.New(a.Refused+a.Failure), name, pod)
+			c.shards.addAnswer(ctx, q.Shards, pod, a)
+			c.more.storeResult(nil, errors.New(a.Refused+a.Failure), name, pod)
 		} else if q.Raw.code != nil {
-			c.more.put(map[string]any{}, nil, name, pod)
+			c.more.storeResult(map[string]any{}, nil, name, pod)
 		}
 	}
 	for i, r := range requests {
 		if _, has := failed[r.pod]; !has {
-			c.more.put(values[i], nil, name, r.pod, r.text)
+			c.more.storeResult(values[i], nil, name, r.pod, r.text)
 		}
 	}
 }
 
+// itemRequestsOf returns the items of all lists, and the failure of each pod without a usable list. source names the request that
+// gave the lists. If there are more than maxItemRequests items, all pods fail.
+func itemRequestsOf(lists map[string]ask.Answer[any], source string) (requests []itemRequest, failed map[string]ask.Answer[answer]) {
+	failed = map[string]ask.Answer[answer]{}
+	for pod, list := range lists {
+		if list.Value == nil {
+			failed[pod] = ask.Answer[answer]{Refused: list.Refused, Failure: list.Failure}
+			continue
+		}
+		items, err := itemsOf(*list.Value, pod)
+		if err != nil {
+			failed[pod] = ask.Answer[answer]{Failure: fmt.Sprintf("more.%s.raw %v", source, err)}
+			continue
+		}
+		requests = append(requests, items...)
+	}
+	if len(requests) <= maxItemRequests {
+		return requests, failed
+	}
+	tooMany := fmt.Sprintf("more.%s.raw gives %d items for all pods, want at most %d", source, len(requests), maxItemRequests)
+	for pod := range lists {
+		failed[pod] = ask.Answer[answer]{Failure: tooMany}
+	}
+	return nil, failed
+}
+
+// itemsOf returns the items of one pod's list. It fails unless each is a text or a number that can be part of a URL.
 func itemsOf(value any, pod string) ([]itemRequest, error) {
 	list, is := value.([]any)
 	if !is {

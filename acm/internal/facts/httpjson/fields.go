@@ -19,12 +19,12 @@ var (
 	electionFields = fieldsOf(reflect.TypeFor[leadership]())
 )
 
-// fieldsOf are the names that a fact's fields have in JSON, in order, but for those that no mapping gives.
-func fieldsOf(t reflect.Type, but ...string) []string {
+// fieldsOf returns the JSON names of a struct's fields, sorted, except the given ones.
+func fieldsOf(t reflect.Type, except ...string) []string {
 	var names []string
 	for i := range t.NumField() {
 		name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
-		if !slices.Contains(but, name) {
+		if !slices.Contains(except, name) {
 			names = append(names, name)
 		}
 	}
@@ -32,11 +32,11 @@ func fieldsOf(t reflect.Type, but ...string) []string {
 	return names
 }
 
-func noField(known []string) string { return "no such field; known: " + strings.Join(known, ", ") }
+func noSuchField(known []string) string { return "no such field; known: " + strings.Join(known, ", ") }
 
-// check refuses a field that the fact does not have, as far as the program writes its result out. Rows is for results
-// that hold a fact for each name.
-func (m Mapping) check(path string, rows bool, known []string) error {
+// checkFields rejects a mapping that spells out a field which is not among the known ones.
+// With rows, the mapping's result is an object with one fact for each name.
+func (m Mapping) checkFields(path string, rows bool, known []string) error {
 	result := shapeOf(m.query)
 	if result == nil {
 		return nil
@@ -51,14 +51,14 @@ func (m Mapping) check(path string, rows bool, known []string) error {
 		}
 		for _, field := range slices.Sorted(maps.Keys(fact.Keys)) {
 			if !slices.Contains(known, field) {
-				return fmt.Errorf("%s.%s: %s", path, field, noField(known))
+				return fmt.Errorf("%s.%s: %s", path, field, noSuchField(known))
 			}
 		}
 	}
 	return nil
 }
 
-// shapeOf gives the keys of the objects that a program ends in; nil where it computes them.
+// shapeOf returns the keys of the objects that a jq query results in, or nil if the query computes them.
 func shapeOf(q *gojq.Query) *facts.Shape {
 	switch {
 	case q == nil:
@@ -73,9 +73,14 @@ func shapeOf(q *gojq.Query) *facts.Shape {
 	return nil
 }
 
+// keyedByName returns the shape of an object whose keys are names, and whose values have the given shape. row may be nil.
+func keyedByName(row *facts.Shape) *facts.Shape {
+	return &facts.Shape{Rows: cmp.Or(row, &facts.Shape{Open: true})}
+}
+
 func shapeOfTerm(t *gojq.Term) *facts.Shape {
 	if len(t.SuffixList) > 0 {
-		return nil // A part of what is written.
+		return nil // The result is only a part of the term.
 	}
 	switch t.Type {
 	case gojq.TermTypeQuery:
@@ -88,7 +93,7 @@ func shapeOfTerm(t *gojq.Term) *facts.Shape {
 		return either
 	case gojq.TermTypeFunc:
 		if (t.Func.Name == "map_values" || t.Func.Name == "map") && len(t.Func.Args) == 1 {
-			return &facts.Shape{Rows: cmp.Or(shapeOf(t.Func.Args[0]), &facts.Shape{Open: true})}
+			return keyedByName(shapeOf(t.Func.Args[0]))
 		}
 	case gojq.TermTypeObject:
 		object := &facts.Shape{Keys: map[string]*facts.Shape{}}
@@ -107,20 +112,20 @@ func shapeOfTerm(t *gojq.Term) *facts.Shape {
 	return nil
 }
 
-// Member is which fields members will have with these settings, as far as they write them out.
+// Member returns which fields the members will have with these settings, as far as the mappings spell them out.
 func Member(settings map[string]any) *facts.Shape {
 	s, err := Parse(settings)
 	if err != nil {
 		return nil
 	}
 	if s.Pod != nil && s.Pod.Member.query != nil {
-		// Of a pod that does not run these two are known whatever the mapping says.
+		// These two fields are known for a pod that does not run, whatever the mapping gives.
 		return s.mappedFields().Join(&facts.Shape{Keys: map[string]*facts.Shape{"healthy": nil, "caught_up": nil}})
 	}
 	return s.mappedFields()
 }
 
-// mappedFields are those of members that a mapping gives.
+// mappedFields returns the members' fields that any mapping gives.
 func (s *Settings) mappedFields() *facts.Shape {
 	all := &facts.Shape{}
 	if s.Pod != nil && s.Pod.Member.query != nil {
@@ -134,6 +139,7 @@ func (s *Settings) mappedFields() *facts.Shape {
 	return all
 }
 
+// rowShape returns the joined shape of all values of the object that a query results in, or nil if that is unknown.
 func rowShape(q *gojq.Query) *facts.Shape {
 	rows := shapeOf(q)
 	if rows == nil || rows.Open {
@@ -146,21 +152,23 @@ func rowShape(q *gojq.Query) *facts.Shape {
 	return all
 }
 
-// Gives says whether these settings may give "shards", the "election", or a field of the members that run.
+// Gives reports whether these settings may give a fact: "shards", "election", or a field of running members. Invalid settings give true.
 func Gives(settings map[string]any, fact string) bool {
 	s, err := Parse(settings)
 	switch {
 	case err != nil:
 		return true
 	case fact == "shards":
-		return s.mergesShards() || s.Cluster != nil && s.Cluster.Shards.query != nil
+		fromCluster := s.Cluster != nil && s.Cluster.Shards.query != nil
+		return fromCluster || s.mergesShards()
 	case fact == "election":
-		return s.Cluster != nil && s.Cluster.Election.query != nil || s.mappedFields().Has("role")
+		fromCluster := s.Cluster != nil && s.Cluster.Election.query != nil
+		return fromCluster || s.mappedFields().Has("role")
 	}
 	return s.mappedFields().Has(fact)
 }
 
-// Raw is what data.facts.raw.http will have with these settings, as far as they write it out.
+// Raw returns which keys data.facts.raw.http will have with these settings, as far as the mappings spell them out.
 func Raw(settings map[string]any) *facts.Shape {
 	s, err := Parse(settings)
 	if err != nil {
@@ -171,12 +179,14 @@ func Raw(settings map[string]any) *facts.Shape {
 		if q.Raw.query == nil {
 			continue
 		}
-		raw.Keys[name] = shapeOf(q.Raw.query)
-		for _, rows := range []bool{q.Each != "", q.byPod()} {
-			if rows {
-				raw.Keys[name] = &facts.Shape{Rows: cmp.Or(raw.Keys[name], &facts.Shape{Open: true})}
-			}
+		shape := shapeOf(q.Raw.query)
+		if q.Each != "" {
+			shape = keyedByName(shape) // by item
 		}
+		if q.isPerPod() {
+			shape = keyedByName(shape) // by pod
+		}
+		raw.Keys[name] = shape
 	}
 	if s.Cluster != nil && s.Cluster.Raw.query != nil {
 		raw = raw.Join(shapeOf(s.Cluster.Raw.query))

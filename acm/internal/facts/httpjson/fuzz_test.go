@@ -19,7 +19,7 @@ func FuzzMember(f *testing.F) {
 			return
 		}
 		c := &Collector{fields: map[string]bool{}}
-		if m, err := c.member(t.Context(), s.Pod, answer{value: value}); err == nil {
+		if m, err := c.mapMember(t.Context(), s.Pod, answer{value: value}); err == nil {
 			require.True(t, m.Healthy != nil || m.Unknown["healthy"] != "")
 		}
 		for field := range c.fields {

@@ -15,7 +15,8 @@ import (
 // Headers are sent with a request.
 type Headers map[string]string
 
-func (h Headers) check(at string) error {
+// validate rejects a malformed header, and an Authorization header with a literal credential.
+func (h Headers) validate(at string) error {
 	for _, name := range slices.Sorted(maps.Keys(h)) {
 		switch {
 		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(h[name]):
@@ -29,7 +30,8 @@ func (h Headers) check(at string) error {
 
 var wordInBraces = regexp.MustCompile(`\{\w+\}`)
 
-func (h Headers) doubts(at string) (doubts []string) {
+// placeholderWarnings returns a warning for each word in braces that is not replaced in a header.
+func (h Headers) placeholderWarnings(at string) (doubts []string) {
 	for _, name := range slices.Sorted(maps.Keys(h)) {
 		for _, found := range wordInBraces.FindAllString(h[name], -1) {
 			if !web.HasSecret(found) {

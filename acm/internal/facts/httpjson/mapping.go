@@ -14,23 +14,23 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
-const notTold = "the answer does not tell"
+const notInAnswer = "the answer does not tell"
 
-// run gives the first value that the program makes of an answer; nil when there is none.
-func (m Mapping) run(ctx context.Context, answer any, v variables) (any, error) {
+// applyTo returns the first value that the mapping gives for an answer, or nil if it gives none. A team's mapping runs in a sandbox.
+func (m Mapping) applyTo(ctx context.Context, answer any, v variables) (any, error) {
 	if m.code == nil {
 		return nil, nil
 	}
 	if namespace, team := ctx.Value(teamKey{}).(string); team {
-		return m.inSandbox(ctx, namespace, answer, v, false)
+		return m.applyInSandbox(ctx, namespace, answer, v, false)
 	}
-	return first(ctx, m.code, answer, v)
+	return firstResult(ctx, m.code, answer, v)
 }
 
-// byField splits a program that ends in an object into one for each key, so that what fails for one says nothing of the
-// others.
-func byField(source string) (map[string]*gojq.Code, error) {
-	query, err := parseProgram(source)
+// compileByField splits a jq program that ends in an object into one program for each key, so that one key can fail without the others.
+// It returns nil if the program cannot be split.
+func compileByField(source string) (map[string]*gojq.Code, error) {
+	query, err := parseJQ(source)
 	if err != nil {
 		return nil, err
 	}
@@ -45,10 +45,10 @@ func byField(source string) (map[string]*gojq.Code, error) {
 	whole := last.Term
 	for _, pair := range whole.Object.KeyVals {
 		if pair.Key == "" {
-			return nil, nil // Computed, or quoted: the whole has to do.
+			return nil, nil // A computed or quoted key cannot be split off.
 		}
 		last.Term = &gojq.Term{Type: gojq.TermTypeObject, Object: &gojq.Object{KeyVals: []*gojq.ObjectKeyVal{pair}}}
-		code, err := compile(query)
+		code, err := compileJQ(query)
 		if err != nil {
 			return nil, err
 		}
@@ -57,37 +57,39 @@ func byField(source string) (map[string]*gojq.Code, error) {
 	return fields, nil
 }
 
-// runFields is run for an object of which some keys can be told and others not: those have the error in place of a
-// value.
-func (m Mapping) runFields(ctx context.Context, answer any, v variables) (any, error) {
+// applyByField is like applyTo for a mapping that gives an object.
+// If only some keys fail, it returns the object with an error as the value of each of those.
+func (m Mapping) applyByField(ctx context.Context, answer any, v variables) (any, error) {
 	if namespace, team := ctx.Value(teamKey{}).(string); team && m.code != nil {
-		return m.inSandbox(ctx, namespace, answer, v, true)
+		return m.applyInSandbox(ctx, namespace, answer, v, true)
 	}
-	value, err := m.run(ctx, answer, v)
+	value, err := m.applyTo(ctx, answer, v)
 	if err == nil {
 		return value, nil
 	}
-	fields, unsplit := m.fields()
-	if unsplit != nil {
+	fields, splitErr := m.fields()
+	if splitErr != nil {
 		return nil, err
 	}
-	found, told := map[string]any{}, false
+	found := map[string]any{}
+	anyKnown := false
 	for name, code := range fields {
-		one, failed := first(ctx, code, answer, v)
+		one, failed := firstResult(ctx, code, answer, v)
 		object, _ := one.(map[string]any)
-		told = told || len(object) > 0
+		anyKnown = anyKnown || len(object) > 0
 		maps.Copy(found, object)
 		if failed != nil {
 			found[name] = failed
 		}
 	}
-	if !told {
+	if !anyKnown {
 		return nil, err
 	}
 	return found, nil
 }
 
-func first(ctx context.Context, code *gojq.Code, answer any, v variables) (any, error) {
+// firstResult runs compiled jq code on an answer, and returns its first value, or nil.
+func firstResult(ctx context.Context, code *gojq.Code, answer any, v variables) (any, error) {
 	value, some := code.RunWithContext(ctx, answer, v.Pod, v.Item, v.Pods).Next()
 	if err, failed := value.(error); failed {
 		return nil, fmt.Errorf("mapping the answer: %w", err)
@@ -98,8 +100,8 @@ func first(ctx context.Context, code *gojq.Code, answer any, v variables) (any, 
 	return value, nil
 }
 
-// into reads a value that a program made into a fact, whose fields it has to fit.
-func into(value, fact any) error {
+// decodeInto decodes a mapping's result into a fact. It fails if the result does not fit the fact's fields.
+func decodeInto(value, fact any) error {
 	text, err := gojq.Marshal(value)
 	if err != nil {
 		return err
@@ -118,18 +120,18 @@ func memberOf(value any) (*facts.Member, error) {
 	}
 	m := &facts.Member{}
 	unknown := map[string]string{}
-	for field, told := range fields {
+	for field, given := range fields {
 		if field != "unknown" && !slices.Contains(memberFields, field) {
-			unknown[field] = noField(memberFields)
-			if _, said := fields["healthy"]; !said {
+			unknown[field] = noSuchField(memberFields)
+			if _, setsHealthy := fields["healthy"]; !setsHealthy {
 				unknown["healthy"] = fmt.Sprintf("the mapping gives %q instead: %s", field, unknown[field])
 			}
 			continue
 		}
 		before := *m
-		err, failed := told.(error)
+		err, failed := given.(error)
 		if !failed {
-			err = into(map[string]any{field: told}, m)
+			err = decodeInto(map[string]any{field: given}, m)
 		}
 		switch {
 		case err == nil && m.Role != "" && !slices.Contains(roles, m.Role):
@@ -138,11 +140,12 @@ func memberOf(value any) (*facts.Member, error) {
 			err = errors.New("it is for reasons; leave out what is not known")
 		}
 		switch {
-		case told == nil && field == "disk_error": // most members have none
-		case told == nil:
-			unknown[field] = notTold
+		case given == nil && field == "disk_error": // most members have none
+		case given == nil:
+			unknown[field] = notInAnswer
 		case err != nil:
-			*m, unknown[field] = before, err.Error()
+			*m = before
+			unknown[field] = err.Error()
 		}
 	}
 	m.Unknown = unknown

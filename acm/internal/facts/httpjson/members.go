@@ -10,7 +10,8 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// completeMembers lays the fields that the setting members makes of all raw facts over those of single answers.
+// completeMembers runs the mapping members on all raw facts, and overwrites the members' fields with its result.
+// If the mapping fails, no member is known to be healthy.
 func (c *collection) completeMembers(ctx context.Context, members map[string]*facts.Member, raw, unknown map[string]any) map[string]*facts.Member {
 	if c.settings.Members.code == nil {
 		return members
@@ -18,9 +19,9 @@ func (c *collection) completeMembers(ctx context.Context, members map[string]*fa
 	ctx, cancel := ask.Within(ctx, ask.Timeout)
 	defer cancel()
 	var rows map[string]map[string]any
-	value, err := c.settings.Members.run(ctx, raw, variables{Pods: c.addresses})
+	value, err := c.settings.Members.applyTo(ctx, raw, variables{Pods: c.addresses})
 	if err == nil {
-		err = into(value, &rows)
+		err = decodeInto(value, &rows)
 	}
 	if err == nil {
 		err = bound.Members(len(rows))
@@ -28,8 +29,9 @@ func (c *collection) completeMembers(ctx context.Context, members map[string]*fa
 	if err != nil {
 		unknown["members"] = bound.Reason(err)
 		for _, m := range members {
-			if m.Healthy != nil && *m.Healthy { // the mapping might have said otherwise
-				m.Healthy, m.Unknown["healthy"] = nil, "the setting members: "+bound.Reason(err)
+			if m.Healthy != nil && *m.Healthy { // the mapping might have set it to false
+				m.Healthy = nil
+				m.Unknown["healthy"] = "the setting members: " + bound.Reason(err)
 			}
 		}
 		return members
@@ -41,17 +43,31 @@ func (c *collection) completeMembers(ctx context.Context, members map[string]*fa
 		m := members[name]
 		if m == nil {
 			m = &facts.Member{Unknown: map[string]string{}}
-		} else if m.Unknown["healthy"] != "" || m.Healthy != nil && !*m.Healthy { // no other pod's word makes it well
-			maps.DeleteFunc(row, func(field string, value any) bool {
-				return field == "role" || (field == "healthy" || field == "caught_up") && (value != false || m.Healthy == nil)
-			})
+		} else {
+			dropImprovements(row, m)
 		}
-		members[name] = overlaid(m, row)
+		members[name] = overwriteFields(m, row)
 	}
 	return members
 }
 
-func overlaid(m *facts.Member, row map[string]any) *facts.Member {
+// dropImprovements removes the fields of a row that would make an unhealthy or unreachable member look better. Only its own
+// answer may do that. A known unhealthy member keeps a false for healthy or caught_up.
+func dropImprovements(row map[string]any, m *facts.Member) {
+	unhealthy := m.Healthy != nil && !*m.Healthy
+	if !unhealthy && m.Unknown["healthy"] == "" {
+		return
+	}
+	delete(row, "role")
+	for _, field := range []string{"healthy", "caught_up"} {
+		if row[field] != false || m.Healthy == nil {
+			delete(row, field)
+		}
+	}
+}
+
+// overwriteFields sets the member's fields that the row has, and returns the member. An invalid value makes its field unknown.
+func overwriteFields(m *facts.Member, row map[string]any) *facts.Member {
 	over, err := memberOf(row)
 	if err != nil {
 		return m
@@ -60,26 +76,32 @@ func overlaid(m *facts.Member, row map[string]any) *facts.Member {
 		delete(m.Unknown, field)
 	}
 	maps.Copy(m.Unknown, over.Unknown)
-	take := func(field string) bool {
+	overwrites := func(field string) bool {
 		_, given := row[field]
 		return given || over.Unknown[field] != ""
 	}
-	for field, to := range map[string][2]**bool{
-		"healthy": {&m.Healthy, &over.Healthy}, "caught_up": {&m.CaughtUp, &over.CaughtUp}, "voter": {&m.Voter, &over.Voter},
-		"persists": {&m.Persists, &over.Persists},
-	} {
-		if take(field) {
-			*to[0] = *to[1]
-		}
+	if overwrites("healthy") {
+		m.Healthy = over.Healthy
 	}
-	for field, to := range map[string][2]**float64{
-		"lag": {&m.Lag, &over.Lag}, "connections": {&m.Connections, &over.Connections}, "requests_per_second": {&m.RequestsPerSecond, &over.RequestsPerSecond},
-	} {
-		if take(field) {
-			*to[0] = *to[1]
-		}
+	if overwrites("caught_up") {
+		m.CaughtUp = over.CaughtUp
 	}
-	if take("role") {
+	if overwrites("voter") {
+		m.Voter = over.Voter
+	}
+	if overwrites("persists") {
+		m.Persists = over.Persists
+	}
+	if overwrites("lag") {
+		m.Lag = over.Lag
+	}
+	if overwrites("connections") {
+		m.Connections = over.Connections
+	}
+	if overwrites("requests_per_second") {
+		m.RequestsPerSecond = over.RequestsPerSecond
+	}
+	if overwrites("role") {
 		m.Role = over.Role
 	}
 	m.DiskError = cmp.Or(over.DiskError, m.DiskError)

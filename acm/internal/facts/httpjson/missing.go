@@ -19,21 +19,23 @@ import (
 // booleanFields are the fields of a member that a missing key could falsify.
 var booleanFields = []string{"healthy", "caught_up", "voter"}
 
-// keyRead is a key of the answer that a member's field is made of.
+// keyRead is a key of the answer that a mapping reads for a member's field.
 type keyRead struct {
 	key string
 	// unequal is true if the key is compared with != to a text or a number. Its absence then gives true, and not false.
 	unequal bool
 }
 
-// forgetGuesses makes the booleans of a member unknown that follow from a key which the answer lacks.
+// forgetGuesses makes each boolean of a member unknown whose value may only follow from a key that the answer lacks.
 func (m Mapping) forgetGuesses(ctx context.Context, member *facts.Member, a answer) {
-	if a.reworded || ask.IsAsReleased(ctx) {
+	if a.mappedByStatus || ask.IsAsReleased(ctx) {
 		return
 	}
 	for field, value := range map[string]**bool{"healthy": &member.Healthy, "caught_up": &member.CaughtUp, "voter": &member.Voter} {
 		for _, read := range m.reads[field] {
-			if *value == nil || **value != read.unequal || hasKey(a.value, read.key) {
+			// Without the key, a comparison with != gives true, and any other use gives false.
+			mayBeGuess := *value != nil && **value == read.unequal
+			if !mayBeGuess || hasKey(a.value, read.key) {
 				continue
 			}
 			*value = nil
@@ -60,13 +62,13 @@ func hasKey(value any, key string) bool {
 	return false
 }
 
-// readsOf returns the keys that a program reads for each of the booleanFields. It leaves out keys for whose absence the
-// program provides, with // or a comparison with null, and keys of objects that the program builds itself.
-func readsOf(program *gojq.Query) map[string][]keyRead {
+// readsOf returns the keys that a query reads for each of the booleanFields.
+// It leaves out keys whose absence the query handles, with // or a comparison with null, and keys of objects that the query builds itself.
+func readsOf(query *gojq.Query) map[string][]keyRead {
 	optional := map[string]bool{"key": true, "value": true} // of to_entries
 	built := map[string]int{}
 	var pairs []*gojq.ObjectKeyVal
-	walk(reflect.ValueOf(program), func(node any) bool {
+	walkSyntax(reflect.ValueOf(query), func(node any) bool {
 		switch n := node.(type) {
 		case *gojq.Query:
 			for _, key := range keysWithDefault(n) {
@@ -84,7 +86,7 @@ func readsOf(program *gojq.Query) map[string][]keyRead {
 	})
 	reads := map[string][]keyRead{}
 	for _, pair := range pairs {
-		for _, read := range append(readsIn(pair.Val), readsAround(program, pair)...) {
+		for _, read := range append(readsIn(pair.Val), readsAround(query, pair)...) {
 			// The member's own fields are built once, at the end, and may have the names of the answer's keys.
 			timesBuilt := built[read.key]
 			if slices.Contains(memberFields, read.key) {
@@ -98,13 +100,13 @@ func readsOf(program *gojq.Query) map[string][]keyRead {
 	return reads
 }
 
-// readsAround returns the keys that decide a pair from outside: those in the conditions of each `if` above it, and those that its
-// variables are bound to.
-func readsAround(program *gojq.Query, pair *gojq.ObjectKeyVal) (reads []keyRead) {
-	walk(reflect.ValueOf(program), func(node any) bool {
+// readsAround returns the keys outside of a pair on which its value depends: those in the conditions of each `if` around it, and those
+// that its variables are bound to.
+func readsAround(query *gojq.Query, pair *gojq.ObjectKeyVal) (reads []keyRead) {
+	walkSyntax(reflect.ValueOf(query), func(node any) bool {
 		switch n := node.(type) {
 		case *gojq.If:
-			if has(n, func(inner any) bool { return inner == pair }) {
+			if containsNode(n, func(inner any) bool { return inner == pair }) {
 				reads = append(reads, plainReads(keysIn(n.Cond))...)
 				for _, branch := range n.Elif {
 					reads = append(reads, plainReads(keysIn(branch.Cond))...)
@@ -123,7 +125,7 @@ func readsAround(program *gojq.Query, pair *gojq.ObjectKeyVal) (reads []keyRead)
 // keysBound returns the keys behind those variables of `source as pattern` that an expression uses.
 func keysBound(source *gojq.Query, pattern *gojq.Pattern, expression *gojq.Query) (keys []string) {
 	uses := func(variable string) bool {
-		return variable != "" && has(expression, func(node any) bool {
+		return variable != "" && containsNode(expression, func(node any) bool {
 			call, isCall := node.(*gojq.Func)
 			return isCall && call.Name == variable
 		})
@@ -146,9 +148,9 @@ func plainReads(keys []string) (reads []keyRead) {
 	return reads
 }
 
-// has reports whether a part of a program has a node that fits.
-func has(part any, fits func(node any) bool) (found bool) {
-	walk(reflect.ValueOf(part), func(node any) bool {
+// containsNode reports whether a part of a query has a node for which fits is true.
+func containsNode(part any, fits func(node any) bool) (found bool) {
+	walkSyntax(reflect.ValueOf(part), func(node any) bool {
 		found = found || fits(node)
 		return !found
 	})
@@ -165,11 +167,11 @@ func nameOf(pair *gojq.ObjectKeyVal) string {
 
 // keysWithDefault returns the keys on the left of //, and those that are compared with null.
 func keysWithDefault(q *gojq.Query) []string {
-	compares := q.Op == gojq.OpEq || q.Op == gojq.OpNe
+	isEquality := q.Op == gojq.OpEq || q.Op == gojq.OpNe
 	switch {
-	case q.Op == gojq.OpAlt, compares && isLiteral(q.Right, gojq.TermTypeNull):
+	case q.Op == gojq.OpAlt, isEquality && isLiteral(q.Right, gojq.TermTypeNull):
 		return keysIn(q.Left)
-	case compares && isLiteral(q.Left, gojq.TermTypeNull):
+	case isEquality && isLiteral(q.Left, gojq.TermTypeNull):
 		return keysIn(q.Right)
 	}
 	return nil
@@ -179,7 +181,7 @@ func keysWithDefault(q *gojq.Query) []string {
 // Such a comparison does not count in a function's argument, which may run for each entry of an empty list.
 func readsIn(q *gojq.Query) (reads []keyRead) {
 	reads = plainReads(keysIn(q))
-	walk(reflect.ValueOf(q), func(node any) bool {
+	walkSyntax(reflect.ValueOf(q), func(node any) bool {
 		switch n := node.(type) {
 		case *gojq.Func, *gojq.Array:
 			return false
@@ -197,7 +199,7 @@ func readsIn(q *gojq.Query) (reads []keyRead) {
 
 // keysIn returns the keys that an expression names, as .key or ."key" or .["key"].
 func keysIn(q *gojq.Query) (keys []string) {
-	walk(reflect.ValueOf(q), func(node any) bool {
+	walkSyntax(reflect.ValueOf(q), func(node any) bool {
 		index, isIndex := node.(*gojq.Index)
 		switch {
 		case !isIndex:

@@ -15,29 +15,30 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/web"
 )
 
-// askPods returns the members, or nil without a mapping for them. It puts raw values into raw, and the reasons for
-// missing ones into unknown.
-func (c *collection) askPods(ctx context.Context, q *PodQuestion, raw, unknown map[string]any) map[string]*facts.Member {
-	answers := c.getOfPods(ctx, Question{Path: q.Path, Headers: q.Headers, Method: q.Method, Body: q.Body, Status: q.Status})
+// queryPods sends the request pod to every pod, and returns the members, or nil without a mapping for them.
+// It puts raw values into raw, and the reasons for missing ones into unknown.
+func (c *collection) queryPods(ctx context.Context, q *PodRequest, raw, unknown map[string]any) map[string]*facts.Member {
+	answers := c.sendToPods(ctx, Request{Path: q.Path, Headers: q.Headers, Method: q.Method, Body: q.Body, Status: q.Status})
 	ctx, cancel := ask.Within(ctx, ask.Timeout)
 	defer cancel()
 	members := map[string]*facts.Member{}
 	for pod, a := range answers {
-		c.shards.add(ctx, q.Shards, pod, a)
+		c.shards.addAnswer(ctx, q.Shards, pod, a)
 		if a.Value == nil {
-			if q.Member.code == nil { // else the member says why
+			if q.Member.code == nil { // otherwise the member's Unknown has the reason
 				unknown[pod] = a.Refused + a.Failure
 			}
 			continue
 		}
-		if value, err := a.Value.mapped(ctx, q.Raw); err != nil {
+		value, err := a.Value.applyMapping(ctx, q.Raw)
+		if err != nil {
 			unknown[pod] = bound.Reason(err)
 		} else if value != nil {
 			raw[pod] = value
 		}
-		m, err := c.member(ctx, q, *a.Value)
+		m, err := c.mapMember(ctx, q, *a.Value)
 		if err != nil {
-			answers[pod] = ask.Answer[answer]{Failure: bound.Reason(a.Value.failed(err))}
+			answers[pod] = ask.Answer[answer]{Failure: bound.Reason(a.Value.wrapError(err))}
 			continue
 		}
 		members[pod] = m
@@ -47,23 +48,24 @@ func (c *collection) askPods(ctx context.Context, q *PodQuestion, raw, unknown m
 	}
 	for pod, a := range answers {
 		if a.Value == nil {
-			members[pod] = c.silent(a)
+			members[pod] = c.memberWithoutAnswer(a)
 		}
 	}
 	return members
 }
 
-func (c *collection) getOfPods(ctx context.Context, q Question) map[string]ask.Answer[answer] {
+// sendToPods sends a request to every pod, and returns the answers by pod.
+func (c *collection) sendToPods(ctx context.Context, q Request) map[string]ask.Answer[answer] {
 	names := map[*facts.Pod]string{}
 	for name, p := range c.pods.Pods().All() {
 		names[p] = name
 	}
 	answers := ask.Pods(ctx, c.pods, func(ctx context.Context, p *facts.Pod) (*answer, error) {
-		a, err := c.get(ctx, q, names[p], nil, "")
+		a, err := c.sendRequest(ctx, q, names[p], nil, "")
 		return &a, err
 	})
 	for pod, a := range answers {
-		if strings.HasPrefix(a.Failure, "no answer within") { // ask words a timeout itself
+		if strings.HasPrefix(a.Failure, "no answer within") { // package ask writes this text, without the URL
 			a.Failure = web.FailedWith(q.Method.String(), c.urlOf(q, pod, ""), errors.New(a.Failure)).Error()
 			answers[pod] = a
 		}
@@ -71,37 +73,39 @@ func (c *collection) getOfPods(ctx context.Context, q Question) map[string]ask.A
 	return answers
 }
 
-// urlOf is where a question goes: to the pod, or to its URL.
-func (c *collection) urlOf(q Question, pod, item string) string {
-	switch p := c.pods.Pods().Get(pod); {
+// urlOf returns the URL of a request, with its placeholders replaced. For a Path, the host is the pod.
+func (c *collection) urlOf(q Request, pod, item string) string {
+	p := c.pods.Pods().Get(pod)
+	switch {
 	case q.Path == "":
-		return c.fill(q.URL, pod, item)
+		return c.fillPlaceholders(q.URL, pod, item)
 	case q.Port != 0:
-		return c.web.URL(net.JoinHostPort(p.IP, strconv.Itoa(q.Port)), c.fill(q.Path, pod, item))
+		return c.web.URL(net.JoinHostPort(p.IP, strconv.Itoa(q.Port)), c.fillPlaceholders(q.Path, pod, item))
 	default:
-		return c.web.URL(ask.Address(p, portAnnotation, c.port), c.fill(q.Path, pod, item))
+		return c.web.URL(ask.Address(p, portAnnotation, c.port), c.fillPlaceholders(q.Path, pod, item))
 	}
 }
 
-// get makes one request of a question.
-func (c *collection) get(ctx context.Context, q Question, pod string, item any, itemText string) (answer, error) {
+// sendRequest sends a request for one pod and item. Pods get the application's credentials, and a URL only if Credentials is set.
+func (c *collection) sendRequest(ctx context.Context, q Request, pod string, item any, itemText string) (answer, error) {
 	client := c.web
 	if q.Path == "" && !q.Credentials {
 		client = c.anonymous
 	}
 	if q.Method == http.MethodPost {
-		body, err := q.Body.filled(c.application, pod, item, itemText)
+		body, err := q.Body.withPlaceholdersFilled(c.application, pod, item, itemText)
 		if err != nil {
 			return answer{}, err
 		}
 		client = client.Posting(body)
 	}
-	return get(ctx, client.With(q.Headers), c.urlOf(q, pod, itemText), q.Status, variables{pod, item, c.addresses})
+	return fetchAnswer(ctx, client.With(q.Headers), c.urlOf(q, pod, itemText), q.Status, variables{pod, item, c.addresses})
 }
 
-// member maps one answer and remembers which fields it has.
-func (c *Collector) member(ctx context.Context, q *PodQuestion, a answer) (*facts.Member, error) {
-	value, err := q.Member.runFields(ctx, a.value, a.knows)
+// mapMember returns the member from a pod's answer, and records which fields the mapping gave.
+// The member is healthy unless the mapping says otherwise.
+func (c *Collector) mapMember(ctx context.Context, q *PodRequest, a answer) (*facts.Member, error) {
+	value, err := q.Member.applyByField(ctx, a.value, a.vars)
 	if err != nil {
 		return nil, err
 	}
@@ -124,8 +128,9 @@ func (c *Collector) member(ctx context.Context, q *PodQuestion, a answer) (*fact
 	return m, nil
 }
 
-// silent returns the member of a pod that does not answer. Every field that other pods report is unknown.
-func (c *Collector) silent(a ask.Answer[answer]) *facts.Member {
+// memberWithoutAnswer returns the member of a pod that did not answer. Every field that other pods report is unknown.
+// If the pod does not run or refuses the connection, the member is known to be unhealthy and behind.
+func (c *Collector) memberWithoutAnswer(a ask.Answer[answer]) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
 	for field := range c.fields {
 		m.Unknown[field] = a.Refused + a.Failure

@@ -20,8 +20,9 @@ type Method string
 
 func (m Method) String() string { return cmp.Or(string(m), http.MethodGet) }
 
-// check allows POST, since some servers take queries no other way. The other methods only serve to change something.
-func (m Method) check(at string, body Body) error {
+// validateWithBody checks the method and the body. It allows POST beside GET, since some servers take queries no other way.
+// The other methods only serve to change something.
+func (m Method) validateWithBody(at string, body Body) error {
 	switch {
 	case m.String() != http.MethodGet && m != http.MethodPost:
 		return fmt.Errorf("%s.method: %.20q, want GET or POST; a collector only reads, and a Policy's actions make changes", at, string(m))
@@ -46,8 +47,8 @@ func (b *Body) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// filled returns the body with the placeholders of its texts replaced, or nil without a body.
-func (b Body) filled(a decision.ApplicationRef, pod string, item any, itemText string) ([]byte, error) {
+// withPlaceholdersFilled returns the body with the placeholders of its texts replaced, or nil without a body.
+func (b Body) withPlaceholdersFilled(a decision.ApplicationRef, pod string, item any, itemText string) ([]byte, error) {
 	if b == "" {
 		return nil, nil
 	}
@@ -61,7 +62,8 @@ func (b Body) filled(a decision.ApplicationRef, pod string, item any, itemText s
 	return json.Marshal(fillValue(value, placeholders, item))
 }
 
-// fillValue changes decoded JSON in place, so an item cannot add a field. A lone {item} keeps its type, as in an action's body.
+// fillValue replaces the placeholders in the strings of decoded JSON, in place. So an item cannot add a field.
+// A string that is only {item} gets the item's own type, as in an action's body.
 func fillValue(value any, placeholders *strings.Replacer, item any) any {
 	switch value := value.(type) {
 	case string:

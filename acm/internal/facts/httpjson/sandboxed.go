@@ -17,15 +17,16 @@ import (
 // MappingHandler is the name of ServeMapping in a sandbox.
 const MappingHandler = "mapping"
 
-// teamKey has the namespace in the context of a collection whose mappings a team may have written.
+// teamKey is the context key of the namespace, in a collection whose mappings a team may have written.
 type teamKey struct{}
 
+// mappingJob is the request to a sandbox, which is a child process of the same binary.
 type mappingJob struct {
-	// Program is a JSON string, as in the settings.
-	Program json.RawMessage
-	Answer  json.RawMessage
-	Knows   variables
-	// ByField asks for runFields.
+	// Source is the jq program as a JSON string, as in the settings.
+	Source json.RawMessage `json:"Program"`
+	Answer json.RawMessage
+	Knows  variables
+	// ByField selects applyByField in place of applyTo.
 	ByField bool
 }
 
@@ -35,13 +36,14 @@ type mappingResult struct {
 	Failed map[string]string
 }
 
-// inSandbox is run or runFields for a team's mapping.
-func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, v variables, byField bool) (value any, err error) {
-	if !bytes.Contains(m.source, []byte("$pods")) { // else each of n pods would cost n
+// applyInSandbox runs applyTo or applyByField in the namespace's sandbox, for a team's mapping.
+func (m Mapping) applyInSandbox(ctx context.Context, namespace string, answer any, v variables, byField bool) (value any, err error) {
+	if !bytes.Contains(m.source, []byte("$pods")) { // otherwise n pods would send n addresses each
 		v.Pods = nil
 	}
-	job := mappingJob{Program: m.source, Knows: v, ByField: byField}
-	if job.Answer, err = json.Marshal(answer); err != nil {
+	job := mappingJob{Source: m.source, Knows: v, ByField: byField}
+	job.Answer, err = json.Marshal(answer)
+	if err != nil {
 		return nil, err
 	}
 	if len(job.Answer) > maxMapped {
@@ -70,7 +72,7 @@ func (m Mapping) inSandbox(ctx context.Context, namespace string, answer any, v 
 // maxMapped bounds an answer that a sandbox maps.
 const maxMapped = 4 << 20
 
-// ServeMapping runs one mapping.
+// ServeMapping runs one mappingJob. It is called inside a sandbox.
 func ServeMapping(_ *sandbox.Call, request json.RawMessage) (any, error) {
 	var job mappingJob
 	var m Mapping
@@ -78,12 +80,12 @@ func ServeMapping(_ *sandbox.Call, request json.RawMessage) (any, error) {
 	if err := json.Unmarshal(request, &job); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(m.UnmarshalJSON(job.Program), json.Unmarshal(job.Answer, &answer)); err != nil {
+	if err := errors.Join(m.UnmarshalJSON(job.Source), json.Unmarshal(job.Answer, &answer)); err != nil {
 		return nil, err
 	}
-	run := m.run
+	run := m.applyTo
 	if job.ByField {
-		run = m.runFields
+		run = m.applyByField
 	}
 	value, err := run(context.Background(), answer, job.Knows)
 	if err != nil {
@@ -93,7 +95,8 @@ func ServeMapping(_ *sandbox.Call, request json.RawMessage) (any, error) {
 	fields, _ := value.(map[string]any)
 	for name, field := range fields {
 		if err, failed := field.(error); failed {
-			out.Failed[name], fields[name] = bound.Reason(err), nil
+			out.Failed[name] = bound.Reason(err)
+			fields[name] = nil
 		}
 	}
 	out.Value, err = gojq.Marshal(value)

@@ -14,10 +14,10 @@ func TestMappedAnswerAtLimit(t *testing.T) {
 	require.NoError(t, m.UnmarshalJSON([]byte(`"length"`)))
 	ctx, longest := context.WithValue(t.Context(), teamKey{}, "shop"), strings.Repeat("x", 4<<20-len(`""`))
 
-	length, err := m.run(ctx, longest, variables{})
+	length, err := m.applyTo(ctx, longest, variables{})
 	require.NoError(t, err)
 	require.EqualValues(t, len(longest), length)
 
-	_, err = m.run(ctx, longest+"x", variables{})
+	_, err = m.applyTo(ctx, longest+"x", variables{})
 	require.ErrorContains(t, err, "more than 4 MiB")
 }

@@ -17,24 +17,24 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
-// Settings are what the manifest says under collectors.http.settings. One question is needed.
+// Settings are the manifest's collectors.http.settings. They need at least one request.
 type Settings struct {
-	Pod     *PodQuestion     `json:"pod"`
-	Cluster *ClusterQuestion `json:"cluster"`
-	More    More             `json:"more"`
+	Pod     *PodRequest     `json:"pod"`
+	Cluster *ClusterRequest `json:"cluster"`
+	More    More            `json:"more"`
 	// Members reads facts.raw.http, and gives further fields of members by pod: those that take several answers, such as a lag.
 	Members Mapping `json:"members"`
 }
 
-// PodQuestion is put to every pod, at its own address. In its mappings $pod is the pod's name.
-type PodQuestion struct {
+// PodRequest is sent to every pod, at its own address. In its mappings, $pod is the pod's name.
+type PodRequest struct {
 	Path    string  `json:"path"`
 	Headers Headers `json:"headers"`
 	// Method is GET by default. Body is JSON, for POST.
 	Method Method `json:"method"`
 	Body   Body   `json:"body"`
-	// Status says what answers mean, by their HTTP status.
-	Status Meanings `json:"status"`
+	// Status has mappings that rewrite the answer, by HTTP status.
+	Status StatusMappings `json:"status"`
 	// Member gives an object with fields of facts.members.<pod>.
 	Member Mapping `json:"member"`
 	// Shards gives what the pod knows of facts.shards.
@@ -43,27 +43,27 @@ type PodQuestion struct {
 	Raw Mapping `json:"raw"`
 }
 
-// ClusterQuestion is put to one address, where {namespace} and {application} are replaced.
-type ClusterQuestion struct {
+// ClusterRequest is sent to one URL, in which {namespace} and {application} are replaced.
+type ClusterRequest struct {
 	URL     string  `json:"url"`
 	Headers Headers `json:"headers"`
 	// Method is GET by default. Body is JSON, for POST.
 	Method Method `json:"method"`
 	Body   Body   `json:"body"`
-	// Status says what answers mean, by their HTTP status.
-	Status Meanings `json:"status"`
+	// Status has mappings that rewrite the answer, by HTTP status.
+	Status StatusMappings `json:"status"`
 	// Members gives an object like facts.members, Shards one like facts.shards.
 	Members Mapping `json:"members"`
 	Shards  Mapping `json:"shards"`
-	// Election gives {leader, in_progress}; since is found out by looking.
+	// Election gives {leader, in_progress}. The collector derives since from when it sees these change.
 	Election Mapping `json:"election"`
 	// Raw gives an object whose keys are put into facts.raw.http.
 	Raw Mapping `json:"raw"`
 }
 
-// variables are what a mapping knows beside the answer.
+// variables are the values of $pod, $item and $pods in a mapping.
 type variables struct {
-	// Pod was asked, or asked about. Item is that of a request for each.
+	// Pod is the pod that the request was sent to, or is about. Item is the item of a request with "each".
 	Pod  string
 	Item any
 	// Pods are the IP addresses by name.
@@ -75,24 +75,26 @@ type variables struct {
 type Mapping struct {
 	query *gojq.Query
 	code  *gojq.Code
-	// fields are programs for one key each, where the whole ends in an object that is written out; see byField.
-	// They are compiled when they are first needed, which for a team's mapping is in a sandbox.
+	// fields returns one program for each key, if the whole ends in an object literal; see compileByField.
+	// They are compiled on first use, which for a team's mapping is in a sandbox.
 	fields func() (map[string]*gojq.Code, error)
 	source json.RawMessage
 	// reads are the keys of the answer that the program reads for a member's booleans, by field.
 	reads map[string][]keyRead
 }
 
-// UnmarshalJSON compiles the program; the error tells where it is wrong.
+// UnmarshalJSON compiles the jq program. An error says where it is wrong.
 func (m *Mapping) UnmarshalJSON(text []byte) error {
 	var source string
 	if err := json.Unmarshal(text, &source); err != nil {
 		return errors.New("want a jq program as a string")
 	}
-	m.source, m.fields = slices.Clone(text), sync.OnceValues(func() (map[string]*gojq.Code, error) { return byField(source) })
+	m.source = slices.Clone(text)
+	m.fields = sync.OnceValues(func() (map[string]*gojq.Code, error) { return compileByField(source) })
 	var err error
-	if m.query, err = parseProgram(source); err == nil {
-		m.code, err = compile(m.query)
+	m.query, err = parseJQ(source)
+	if err == nil {
+		m.code, err = compileJQ(m.query)
 	}
 	if err != nil {
 		return fmt.Errorf("the jq program %q: %w", source, err)
@@ -101,32 +103,33 @@ func (m *Mapping) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-func parseProgram(source string) (*gojq.Query, error) {
+// parseJQ parses a jq program, and makes its comparisons strict.
+func parseJQ(source string) (*gojq.Query, error) {
 	query, err := gojq.Parse(source)
-	compareKnown(query)
+	makeComparisonsStrict(query)
 	return query, err
 }
 
-func compile(query *gojq.Query) (*gojq.Code, error) {
-	return gojq.Compile(query, gojq.WithVariables([]string{"$pod", "$item", "$pods"}), gojq.WithFunction(compares, 3, 3, compared))
+func compileJQ(query *gojq.Query) (*gojq.Code, error) {
+	return gojq.Compile(query, gojq.WithVariables([]string{"$pod", "$item", "$pods"}), gojq.WithFunction(compareFunctionName, 3, 3, compareStrictly))
 }
 
-// Parse reads settings as the manifest has them. Keys that it does not know are refused.
+// Parse decodes and validates the manifest's settings. It rejects unknown keys.
 func Parse(settings map[string]any) (*Settings, error) {
 	s := &Settings{}
 	if err := collectorapi.Read(settings, s); err != nil {
 		return nil, err
 	}
-	return s, cmp.Or(s.check(), s.More.check(), s.checkShards(), s.Members.check("members", true, memberFields))
+	return s, cmp.Or(s.validateRequests(), s.More.validate(), s.checkShards(), s.Members.checkFields("members", true, memberFields))
 }
 
-// Check says what is wrong with settings.
+// Check returns an error if the settings are invalid.
 func Check(settings map[string]any) error {
 	_, err := Parse(settings)
 	return err
 }
 
-// Doubts says which placeholders in settings that can work stay as they are.
+// Doubts returns warnings about placeholders that will not be replaced. It returns none for invalid settings.
 func Doubts(settings map[string]any) (doubts []string) {
 	s, err := Parse(settings)
 	if err != nil {
@@ -135,15 +138,20 @@ func Doubts(settings map[string]any) (doubts []string) {
 	if s.Cluster != nil {
 		doubts = collect.Placeholders("cluster.url", s.Cluster.URL)
 	}
-	doubts = slices.Concat(doubts, cmp.Or(s.Pod, &PodQuestion{}).Headers.doubts("pod"), cmp.Or(s.Cluster, &ClusterQuestion{}).Headers.doubts("cluster"))
+	if s.Pod != nil {
+		doubts = append(doubts, s.Pod.Headers.placeholderWarnings("pod")...)
+	}
+	if s.Cluster != nil {
+		doubts = append(doubts, s.Cluster.Headers.placeholderWarnings("cluster")...)
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.More)) {
-		doubts = append(doubts, s.More[name].Headers.doubts("more."+name)...)
+		doubts = append(doubts, s.More[name].Headers.placeholderWarnings("more."+name)...)
 		doubts = append(doubts, collect.Placeholders("more."+name+".url", strings.ReplaceAll(s.More[name].URL, "{item}", ""))...)
 	}
 	return doubts
 }
 
-func (s *Settings) check() error {
+func (s *Settings) validateRequests() error {
 	switch {
 	case s.Pod == nil && s.Cluster == nil && len(s.More) == 0:
 		return errors.New(`want "pod": {"path": "/status", "member": "{healthy: .ok}"}, or "cluster": {"url": ...}, or both`)
@@ -154,7 +162,7 @@ func (s *Settings) check() error {
 	}
 	if s.Pod != nil {
 		p := s.Pod
-		err := cmp.Or(p.Status.check("pod"), p.Headers.check("pod"), p.Method.check("pod", p.Body), p.Member.check("pod.member", false, memberFields))
+		err := cmp.Or(p.Status.validate("pod"), p.Headers.validate("pod"), p.Method.validateWithBody("pod", p.Body), p.Member.checkFields("pod.member", false, memberFields))
 		if err != nil {
 			return err
 		}
@@ -170,21 +178,22 @@ func (s *Settings) check() error {
 		return errors.New(`cluster: want "members", "shards", "election" or "raw"`)
 	}
 	return cmp.Or(
-		c.Status.check("cluster"),
-		c.Headers.check("cluster"),
-		c.Method.check("cluster", c.Body),
-		c.Members.check("cluster.members", true, memberFields),
-		c.Shards.check("cluster.shards", true, shardFields),
-		c.Election.check("cluster.election", false, electionFields),
+		c.Status.validate("cluster"),
+		c.Headers.validate("cluster"),
+		c.Method.validateWithBody("cluster", c.Body),
+		c.Members.checkFields("cluster.members", true, memberFields),
+		c.Shards.checkFields("cluster.shards", true, shardFields),
+		c.Election.checkFields("cluster.election", false, electionFields),
 	)
 }
 
+// isURL reports whether the template is an http or https URL once an application is filled in.
 func isURL(template string) bool {
-	u, err := url.Parse(at(template, "application", "namespace"))
+	u, err := url.Parse(fillApplication(template, "application", "namespace"))
 	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
-// at fills an application into a URL.
-func at(template, application, namespace string) string {
+// fillApplication replaces {application} and {namespace} in a URL.
+func fillApplication(template, application, namespace string) string {
 	return strings.NewReplacer("{application}", application, "{namespace}", namespace).Replace(template)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 
@@ -13,14 +12,23 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
-// mergesShards says whether the shards come from several answers.
+// mergesShards reports whether the shards come from several answers.
 func (s *Settings) mergesShards() bool {
-	return s.Pod != nil && s.Pod.Shards.code != nil ||
-		slices.ContainsFunc(slices.Collect(maps.Values(s.More)), func(q Question) bool { return q.Shards.code != nil })
+	if s.Pod != nil && s.Pod.Shards.code != nil {
+		return true
+	}
+	for _, q := range s.More {
+		if q.Shards.code != nil {
+			return true
+		}
+	}
+	return false
 }
 
+// checkShards validates the settings for shards that are merged from several answers.
 func (s *Settings) checkShards() error {
-	pod, cluster := cmp.Or(s.Pod, &PodQuestion{}), cmp.Or(s.Cluster, &ClusterQuestion{})
+	pod := cmp.Or(s.Pod, &PodRequest{})
+	cluster := cmp.Or(s.Cluster, &ClusterRequest{})
 	switch {
 	case !s.mergesShards():
 		return nil
@@ -29,28 +37,29 @@ func (s *Settings) checkShards() error {
 	case pod.Member.code == nil && cluster.Members.code == nil:
 		return errors.New(`pod.member: missing, and shards need members; "{healthy: true}" is enough`)
 	}
-	return pod.Shards.check("pod.shards", true, shardFields)
+	return pod.Shards.checkFields("pod.shards", true, shardFields)
 }
 
-// shardReports are what the answers of one collection tell of shards. Safe for concurrent use.
+// shardReports collects the shards from all answers of one collection. It is safe for concurrent use.
 type shardReports struct {
 	mu      sync.Mutex
 	byShard map[string][]*facts.Shard
-	// down has the pods without a process, and failures why other answers are missing.
+	// down has the pods without a process, and failures has the reasons why other answers are missing.
 	down     map[string]string
 	failures []string
 }
 
-// add maps one answer, if the question has a mapping for shards.
-func (r *shardReports) add(ctx context.Context, m Mapping, pod string, a ask.Answer[answer]) {
+// addAnswer records the shards in one answer, or why there is no answer. It does nothing without a mapping.
+func (r *shardReports) addAnswer(ctx context.Context, m Mapping, pod string, a ask.Answer[answer]) {
 	if m.code == nil {
 		return
 	}
 	var shards map[string]*facts.Shard
 	if a.Value != nil {
 		var err error
-		if shards, err = shardsOf(ctx, m, *a.Value); err != nil {
-			a.Failure = bound.Reason(a.Value.failed(err))
+		shards, err = shardsOf(ctx, m, *a.Value)
+		if err != nil {
+			a.Failure = bound.Reason(a.Value.wrapError(err))
 		}
 	}
 	r.mu.Lock()
@@ -69,19 +78,23 @@ func (r *shardReports) add(ctx context.Context, m Mapping, pod string, a ask.Ans
 }
 
 func shardsOf(ctx context.Context, m Mapping, a answer) (shards map[string]*facts.Shard, _ error) {
-	value, err := m.run(ctx, a.value, a.knows)
+	value, err := m.applyTo(ctx, a.value, a.vars)
 	if err == nil && value == nil {
 		err = errors.New("the mapping of shards gives nothing; want {} for none")
 	}
-	if err = cmp.Or(err, withoutNulls(value)); err == nil {
-		err = into(value, &shards)
+	if err == nil {
+		err = rejectNullsInShards(value)
+	}
+	if err == nil {
+		err = decodeInto(value, &shards)
 	}
 	return shards, err
 }
 
-// merged is nil, with the reason in unknown, unless every running pod has answered: any of them may have a shard's last copy.
-// Nobody knows all that a pod without a process holds.
-func (r *shardReports) merged(members map[string]*facts.Member, unknown map[string]any) map[string]*facts.Shard {
+// mergeAll returns the merged shards.
+// Unless every running pod has answered, it returns nil and puts the reason into unknown, since any of them may have a shard's last copy.
+// It marks the shards of a member without a process as unknown.
+func (r *shardReports) mergeAll(members map[string]*facts.Member, unknown map[string]any) map[string]*facts.Shard {
 	if len(r.failures) > 0 {
 		unknown["shards"] = slices.Min(r.failures)
 		return nil
@@ -93,18 +106,22 @@ func (r *shardReports) merged(members map[string]*facts.Member, unknown map[stri
 	}
 	all := map[string]*facts.Shard{}
 	for id, reports := range r.byShard {
-		all[id] = r.merge(reports)
+		all[id] = r.mergeShard(reports)
 	}
 	return all
 }
 
-// merge takes every replica that an answer names. A copy is in sync if one answer says so, and none with in_sync says otherwise.
-func (r *shardReports) merge(reports []*facts.Shard) *facts.Shard {
+// mergeShard merges the reports about one shard. It takes every replica that a report names, and a leader only if they name a single one.
+// A copy is in sync if its pod runs, one report says so, and no report with in_sync says otherwise.
+func (r *shardReports) mergeShard(reports []*facts.Shard) *facts.Shard {
 	s := &facts.Shard{Replicas: []string{}, InSync: []string{}, MinInSync: 1}
 	var leaders []string
 	for _, report := range reports {
-		s.Replicas, s.InSync = append(append(s.Replicas, report.Replicas...), report.InSync...), append(s.InSync, report.InSync...)
-		if s.MinInSync = max(s.MinInSync, report.MinInSync); report.Leader != "" {
+		s.Replicas = append(s.Replicas, report.Replicas...)
+		s.Replicas = append(s.Replicas, report.InSync...)
+		s.InSync = append(s.InSync, report.InSync...)
+		s.MinInSync = max(s.MinInSync, report.MinInSync)
+		if report.Leader != "" {
 			leaders = append(leaders, report.Leader)
 		}
 	}

@@ -7,14 +7,15 @@ import (
 	"strconv"
 )
 
-// Meanings give, by HTTP status, a jq program over an answer that makes of it what an answer with status 200 would have
-// told. BookKeeper, for example, answers 404 "No under replicated ledgers found" when there are none. One for 200 itself reads
-// an answer that is a text, or empty.
-type Meanings map[string]Mapping
+// StatusMappings has a jq program for each HTTP status, which turns the answer into one as status 200 would have had.
+// BookKeeper, for example, answers 404 "No under replicated ledgers found" when there are none.
+// A program for 200 itself reads an answer that is plain text, or empty.
+type StatusMappings map[string]Mapping
 
-func (m Meanings) check(at string) error {
+func (m StatusMappings) validate(at string) error {
 	for _, status := range slices.Sorted(maps.Keys(m)) {
-		if code, err := strconv.Atoi(status); err != nil || code < 200 || code > 599 {
+		code, err := strconv.Atoi(status)
+		if err != nil || code < 200 || code > 599 {
 			return fmt.Errorf(`%s.status.%s: want an HTTP status such as "404"`, at, status)
 		}
 	}

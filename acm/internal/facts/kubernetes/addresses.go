@@ -11,9 +11,9 @@ import (
 )
 
 // A Pod on a silent node keeps its IP address in the API, and the network may give that address to another pod.
-// Nobody can tell which of the two answers there, so neither is asked.
+// It is unknown which of the two pods answers there, so collectors query neither.
 
-// sharedAddress is why such a pod is not asked. It does not name the other pod, which may be another team's.
+// sharedAddress is Pod.Unasked for such a pod. It does not name the other pod, which may be another team's.
 const sharedAddress = "another pod has the same IP address, so this pod is not asked and gets no credentials"
 
 // foreignAddress is all that is cached of a pod without Assent's labels.
@@ -37,7 +37,7 @@ func (s *Source) WatchAllAddresses(client kubernetes.Interface) {
 	})
 }
 
-// prepareForeignPods keeps the cache of the other pods small, and reports their addresses.
+// prepareForeignPods makes the cache of the other pods keep only their addresses, and subscribes to changes of those.
 func (s *Source) prepareForeignPods() error {
 	err := s.foreignPods.SetTransform(func(o any) (any, error) {
 		p, isPod := o.(*corev1.Pod)
@@ -54,8 +54,8 @@ func (s *Source) prepareForeignPods() error {
 	return err
 }
 
-// addressOf returns the IP address that a cached pod has to itself. Pods in the host's network share theirs, and a pod that has
-// ended has given its own back.
+// addressOf returns the IP address that a cached pod has to itself, or "".
+// Pods in the host's network share theirs, and a pod that has ended has given its own back.
 func addressOf(object any) string {
 	switch o := object.(type) {
 	case cache.DeletedFinalStateUnknown:
@@ -70,7 +70,7 @@ func addressOf(object any) string {
 	return ""
 }
 
-// addressEvents sends Assent's pods to their views again when another pod takes or leaves their address.
+// addressEvents returns a handler that sends Assent's pods to their subscriptions again when another pod takes or leaves their address.
 func (s *Source) addressEvents() cache.ResourceEventHandler {
 	resend := func(object any) {
 		ip := addressOf(object)
@@ -79,7 +79,7 @@ func (s *Source) addressEvents() cache.ResourceEventHandler {
 		}
 		for _, p := range s.podsBy(byIP, ip) {
 			if nameOf(p) != nameOf(object) {
-				s.resend(p)
+				s.resendPod(p)
 			}
 		}
 	}
@@ -91,15 +91,15 @@ func (s *Source) addressEvents() cache.ResourceEventHandler {
 	}}
 }
 
-// resend sends the cached state of a pod to its views. That state may be ahead of the events, so it does not count as seen.
-func (s *Source) resend(p *corev1.Pod) {
+// resendPod sends the cached state of a pod to its subscriptions. That state may be ahead of the events, so it does not advance s.seen.
+func (s *Source) resendPod(p *corev1.Pod) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	cached, exists, err := s.pods.GetIndexer().Get(p)
 	if err != nil || !exists {
 		return
 	}
-	s.send(cached.(*corev1.Pod), s.include)
+	s.sendPodChange(cached.(*corev1.Pod), s.includePod)
 }
 
 // nameOf returns NAMESPACE/NAME of a cached pod.
@@ -113,12 +113,12 @@ func (s *Source) Shared(ip string) bool {
 	if ip == "" {
 		return false
 	}
-	holders, _ := s.pods.GetIndexer().ByIndex(byIP, ip) //nolint:errcheck // the index exists
+	pods, _ := s.pods.GetIndexer().ByIndex(byIP, ip) //nolint:errcheck // the index exists
 	if s.foreignPods != nil {
 		foreign, _ := s.foreignPods.GetIndexer().ByIndex(byIP, ip) //nolint:errcheck // the index exists
-		holders = append(holders, foreign...)
+		pods = append(pods, foreign...)
 	}
-	holders = slices.DeleteFunc(holders, func(o any) bool { return addressOf(o) == "" })
+	pods = slices.DeleteFunc(pods, func(o any) bool { return addressOf(o) == "" })
 	// A pod that has just got or lost its labels is in both caches for a moment.
-	return slices.ContainsFunc(holders, func(o any) bool { return nameOf(o) != nameOf(holders[0]) })
+	return slices.ContainsFunc(pods, func(o any) bool { return nameOf(o) != nameOf(pods[0]) })
 }

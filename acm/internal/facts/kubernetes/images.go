@@ -9,8 +9,9 @@ import (
 // KeepImages makes the cache keep the pods' images, which no fact needs. Call it before Run.
 func (s *Source) KeepImages() { s.trimPod = trimWithImages }
 
+// trimWithImages is like trimForCache, and also keeps the name and image of each container.
 func trimWithImages(object any) (any, error) {
-	trimmed, err := trim(object)
+	trimmed, err := trimForCache(object)
 	if p, ok := trimmed.(*corev1.Pod); ok {
 		spec := &object.(*corev1.Pod).Spec
 		for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {

@@ -11,7 +11,7 @@ import (
 
 func TestImages(t *testing.T) {
 	s := &Source{pods: cache.NewSharedIndexInformer(nil, &corev1.Pod{}, 0, cache.Indexers{
-		byApplication: func(o any) ([]string, error) { return keyOf(o.(*corev1.Pod)), nil },
+		byApplication: func(o any) ([]string, error) { return applicationKeys(o.(*corev1.Pod)), nil },
 	})}
 	s.KeepImages()
 	pod := &corev1.Pod{

@@ -23,18 +23,19 @@ func List(ctx context.Context, client kubernetes.Interface, namespace, applicati
 	if err != nil {
 		return facts.Changes{}, fmt.Errorf("listing the pods: %w", err)
 	}
-	hosted := map[string]tolerations{}
+	tolerationsByNode := map[string]tolerations{}
 	for i := range pods.Items {
 		p := &pods.Items[i]
-		if hosted[p.Spec.NodeName] == nil {
-			hosted[p.Spec.NodeName] = tolerations{}
+		if tolerationsByNode[p.Spec.NodeName] == nil {
+			tolerationsByNode[p.Spec.NodeName] = tolerations{}
 		}
-		hosted[p.Spec.NodeName][p.Labels[labelSet]] = p.Spec.Tolerations
+		tolerationsByNode[p.Spec.NodeName][p.Labels[labelSet]] = p.Spec.Tolerations
 	}
-	delete(hosted, "")
+	delete(tolerationsByNode, "")
 	c := facts.Changes{Pods: map[string]*facts.Pod{}, Nodes: map[string]*facts.Node{}}
-	for name, sets := range hosted {
-		switch n, err := client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{}); {
+	for name, sets := range tolerationsByNode {
+		n, err := client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
+		switch {
 		case err == nil:
 			c.Nodes[name] = nodeFacts(n, sets)
 		case !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err):
@@ -42,7 +43,8 @@ func List(ctx context.Context, client kubernetes.Interface, namespace, applicati
 		}
 	}
 	for i := range pods.Items {
-		p, zone := &pods.Items[i], ""
+		p := &pods.Items[i]
+		zone := ""
 		if n := c.Nodes[p.Spec.NodeName]; n != nil {
 			zone = n.Zone
 		}

@@ -11,25 +11,29 @@ import (
 
 const byIP = "ip"
 
-// owned says whether the pod's controller is the workload that its label names, or its own StatefulPod.
-// Pods that a Policy selects may have any owner, so there the operator vouches for each.
-func owned(p *corev1.Pod) bool {
+// isOwnedByWorkload reports whether the pod's controller is the workload that its label names, or its own StatefulPod.
+// A pod that a Policy selects may have any owner. The operator vouches for it with a label that has the pod's UID.
+func isOwnedByWorkload(p *corev1.Pod) bool {
 	if uid := p.Labels[labelSelected]; uid != "" && uid == string(p.UID) {
 		return true
 	}
 	owner := metav1.GetControllerOfNoCopy(p)
-	return owner != nil && (owner.Name == p.Labels[labelSet] || owner.Kind == "StatefulPod" && owner.Name == p.Name)
+	if owner == nil {
+		return false
+	}
+	isOwnStatefulPod := owner.Kind == "StatefulPod" && owner.Name == p.Name
+	return isOwnStatefulPod || owner.Name == p.Labels[labelSet]
 }
 
-// Owns says whether a running pod that the application's workload owns has this IP address. An ended pod keeps an address that
+// Owns reports whether a running pod that the application's workload owns has this IP address. An ended pod keeps an address that
 // another pod may have by now.
 func (s *Source) Owns(namespace, application, ip string) bool {
 	return slices.ContainsFunc(s.podsBy(byIP, ip), func(p *corev1.Pod) bool {
-		return p.Namespace == namespace && p.Labels[labelApplication] == application && p.Status.Phase == corev1.PodRunning && owned(p)
+		return p.Namespace == namespace && p.Labels[labelApplication] == application && p.Status.Phase == corev1.PodRunning && isOwnedByWorkload(p)
 	})
 }
 
-// Pods are the application's pods now, as rows that belong to the caller.
+// Pods returns the application's current pods, as rows that the caller may change.
 func (s *Source) Pods(namespace, application string) map[string]*facts.Pod {
 	rows := map[string]*facts.Pod{}
 	for _, p := range s.podsBy(byApplication, namespace+"/"+application) {
@@ -40,7 +44,7 @@ func (s *Source) Pods(namespace, application string) map[string]*facts.Pod {
 	return rows
 }
 
-// namedPorts are those of all containers, sidecars among the init containers too.
+// namedPorts returns the named ports of all containers, including sidecars among the init containers.
 func namedPorts(p *corev1.Pod) (named []corev1.ContainerPort) {
 	for _, containers := range [][]corev1.Container{p.Spec.InitContainers, p.Spec.Containers} {
 		for i := range containers {

@@ -25,9 +25,9 @@ const (
 	annotationPrefix = "assent.dev/"
 )
 
-// trim keeps of a pod or node what podFacts and nodeFacts read, so that the caches stay small. It makes a new object,
-// because the watch still reads the old one.
-func trim(object any) (any, error) {
+// trimForCache returns a pod or node with only what podFacts and nodeFacts read, so that the caches stay small.
+// It creates a new object, because the watch still reads the old one.
+func trimForCache(object any) (any, error) {
 	switch o := object.(type) {
 	case *corev1.Pod:
 		p := &corev1.Pod{
@@ -44,7 +44,7 @@ func trim(object any) (any, error) {
 			waiting := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{}}
 			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: defaultContainer(o), State: waiting}}
 		}
-		if ready := condition(o, corev1.PodReady); ready != nil {
+		if ready := podCondition(o, corev1.PodReady); ready != nil {
 			p.Status.Conditions = []corev1.PodCondition{*ready}
 		}
 		for i := range o.Status.ContainerStatuses {
@@ -62,11 +62,11 @@ func trim(object any) (any, error) {
 func trimMeta(m *metav1.ObjectMeta) metav1.ObjectMeta {
 	return metav1.ObjectMeta{
 		Namespace: m.Namespace, Name: m.Name, UID: m.UID, ResourceVersion: m.ResourceVersion, Labels: m.Labels,
-		Annotations: ours(m.Annotations), CreationTimestamp: m.CreationTimestamp, DeletionTimestamp: m.DeletionTimestamp,
+		Annotations: assentAnnotations(m.Annotations), CreationTimestamp: m.CreationTimestamp, DeletionTimestamp: m.DeletionTimestamp,
 	}
 }
 
-// podFacts is the pod as facts; nil when its labels do not tell which pod of a set it is.
+// podFacts returns the facts of a pod, or nil if its labels lack a set or a valid index.
 func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod {
 	index, err := strconv.Atoi(p.Labels[labelIndex])
 	if err != nil || index < 0 || p.Labels[labelSet] == "" {
@@ -76,14 +76,14 @@ func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod
 	if err != nil {
 		incarnation = 0
 	}
-	ready := condition(p, corev1.PodReady)
+	ready := podCondition(p, corev1.PodReady)
 	f := &facts.Pod{
 		Set: p.Labels[labelSet], Index: index, Incarnation: incarnation, Revision: p.Labels[labelRevision],
 		Node: p.Spec.NodeName, Zone: zone, Groups: Groups(p.Labels, groups), Phase: string(p.Status.Phase),
 		Ready:       ready != nil && ready.Status == corev1.ConditionTrue,
 		Terminating: p.DeletionTimestamp != nil,
 		UID:         string(p.UID), ResourceVersion: p.ResourceVersion, IP: p.Status.PodIP,
-		Annotations: ours(p.Annotations), Ports: portsByName(p), Owned: owned(p), Stopped: isStopped(p),
+		Annotations: assentAnnotations(p.Annotations), Ports: portsByName(p), Owned: isOwnedByWorkload(p), Stopped: isStopped(p),
 	}
 	f.Ephemeral, f.Mounts = storageOf(p)
 	f.Available = f.Serves()
@@ -91,7 +91,7 @@ func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod
 		f.Restarts += int(p.Status.ContainerStatuses[i].RestartCount)
 	}
 	switch {
-	case f.Terminating: // when it began is when it is first seen
+	case f.Terminating: // the store sets Since to when it first sees this
 	case ready != nil:
 		f.Since = decision.Unix(ready.LastTransitionTime.Time)
 	default:
@@ -100,7 +100,7 @@ func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod
 	return f
 }
 
-func condition(p *corev1.Pod, t corev1.PodConditionType) *corev1.PodCondition {
+func podCondition(p *corev1.Pod, t corev1.PodConditionType) *corev1.PodCondition {
 	for i := range p.Status.Conditions {
 		if p.Status.Conditions[i].Type == t {
 			return &p.Status.Conditions[i]
@@ -109,7 +109,8 @@ func condition(p *corev1.Pod, t corev1.PodConditionType) *corev1.PodCondition {
 	return nil
 }
 
-// Groups names a pod's group in each grouping; a pod that lacks a label is in none.
+// Groups returns a pod's group in each grouping: the values of the grouping's labels, joined by "/".
+// A pod that lacks one of them has no group there.
 func Groups(podLabels map[string]string, groups map[string][]string) map[string]string {
 	out := map[string]string{}
 	for grouping, labels := range groups {
@@ -126,7 +127,8 @@ func Groups(podLabels map[string]string, groups map[string][]string) map[string]
 	return out
 }
 
-func ours(annotations map[string]string) map[string]string {
+// assentAnnotations returns the annotations with Assent's prefix, or nil.
+func assentAnnotations(annotations map[string]string) map[string]string {
 	var out map[string]string
 	for key, value := range annotations {
 		if strings.HasPrefix(key, annotationPrefix) {
@@ -139,6 +141,7 @@ func ours(annotations map[string]string) map[string]string {
 	return out
 }
 
+// nodeFacts returns the facts of a node. It is schedulable unless it is cordoned, or has a taint that one of the sets does not tolerate.
 func nodeFacts(n *corev1.Node, pods tolerations) *facts.Node {
 	f := &facts.Node{Zone: n.Labels[corev1.LabelTopologyZone], Maintenance: "none"}
 	f.Schedulable = !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, pods.repelledBy)

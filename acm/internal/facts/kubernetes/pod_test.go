@@ -19,13 +19,13 @@ func TestTrimmedPodsAndNodesGiveTheSameFacts(t *testing.T) {
 	p.nodes[3].Spec = corev1.NodeSpec{Unschedulable: true, Taints: []corev1.Taint{{Key: corev1.TaintNodeOutOfService}}}
 	groups := map[string][]string{"tier": {"tier"}}
 	for i := range p.pods {
-		trimmed, err := trim(&p.pods[i])
+		trimmed, err := trimForCache(&p.pods[i])
 		require.NoError(t, err)
 		require.Equal(t, []corev1.Container{{Name: "web"}}, trimmed.(*corev1.Pod).Spec.Containers)
 		require.Equal(t, podFacts(&p.pods[i], "a", groups), podFacts(trimmed.(*corev1.Pod), "a", groups))
 	}
 	for i := range p.nodes {
-		trimmed, err := trim(&p.nodes[i])
+		trimmed, err := trimForCache(&p.nodes[i])
 		require.NoError(t, err)
 		require.Equal(t, nodeFacts(&p.nodes[i], nil), nodeFacts(trimmed.(*corev1.Node), nil))
 	}

@@ -26,7 +26,7 @@ const (
 	byNode        = "node"
 )
 
-// Source is the cluster's pods and nodes, by application. Safe for concurrent use.
+// Source watches the cluster's pods and nodes, and delivers them by application. It is safe for concurrent use.
 type Source struct {
 	clock  clock.WithTicker
 	log    logr.Logger
@@ -42,41 +42,42 @@ type Source struct {
 	mu sync.Mutex
 	// seen is the highest resourceVersion of a pod event that was delivered.
 	seen uint64
-	// views are by namespace and application.
-	views map[string][]*view
+	// subscriptions are keyed by NAMESPACE/APPLICATION.
+	subscriptions map[string][]*subscription
 }
 
-// view is one application's subscription.
-type view struct {
+// subscription is one call of Open, for one application.
+type subscription struct {
 	key    string
 	groups map[string][]string
 	sink   func(facts.Changes)
-	// nodes are the nodes it has been told of.
+	// nodes are the nodes that were sent to the sink, with the tolerations of the application's pods on each.
 	nodes map[string]tolerations
 }
 
-// New makes a source; Run delivers.
+// New returns a source, which delivers nothing until Run.
 func New(client kubernetes.Interface, clk clock.WithTicker, log logr.Logger) *Source {
-	s := &Source{clock: clk, log: log, trimPod: trim, watch: newWatchState(clk), synced: make(chan struct{}), views: map[string][]*view{}}
-	s.pods = cache.NewSharedIndexInformer(s.watch.of("pods", client.CoreV1().RESTClient(), labelSet), &corev1.Pod{}, 0, cache.Indexers{
-		byApplication: func(o any) ([]string, error) { return keyOf(o.(*corev1.Pod)), nil },
+	s := &Source{clock: clk, log: log, trimPod: trimForCache, watch: newWatchState(clk), synced: make(chan struct{}), subscriptions: map[string][]*subscription{}}
+	s.pods = cache.NewSharedIndexInformer(s.watch.listWatchFor("pods", client.CoreV1().RESTClient(), labelSet), &corev1.Pod{}, 0, cache.Indexers{
+		byApplication: func(o any) ([]string, error) { return applicationKeys(o.(*corev1.Pod)), nil },
 		byIP:          func(o any) ([]string, error) { return []string{o.(*corev1.Pod).Status.PodIP}, nil },
 		byNode:        func(o any) ([]string, error) { return []string{o.(*corev1.Pod).Spec.NodeName}, nil },
 	})
-	s.nodes = cache.NewSharedIndexInformer(s.watch.of("nodes", client.CoreV1().RESTClient(), ""), &corev1.Node{}, 0, cache.Indexers{})
+	s.nodes = cache.NewSharedIndexInformer(s.watch.listWatchFor("nodes", client.CoreV1().RESTClient(), ""), &corev1.Node{}, 0, cache.Indexers{})
 	return s
 }
 
-func keyOf(p *corev1.Pod) []string {
+// applicationKeys returns a list with the pod's NAMESPACE/APPLICATION, or nil if the pod lacks the label.
+func applicationKeys(p *corev1.Pod) []string {
 	if app := p.Labels[labelApplication]; app != "" {
 		return []string{p.Namespace + "/" + app}
 	}
 	return nil
 }
 
-// Run delivers until ctx ends.
+// Run runs the informers and delivers their changes until ctx ends.
 func (s *Source) Run(ctx context.Context) error {
-	if err := errors.Join(s.pods.SetTransform(s.trimPod), s.nodes.SetTransform(trim)); err != nil {
+	if err := errors.Join(s.pods.SetTransform(s.trimPod), s.nodes.SetTransform(trimForCache)); err != nil {
 		return fmt.Errorf("preparing the caches: %w", err)
 	}
 	podEvents, err := s.pods.AddEventHandler(cache.ResourceEventHandlerFuncs{
@@ -116,55 +117,56 @@ func (s *Source) Run(ctx context.Context) error {
 			return nil
 		case <-ready:
 			ready = nil
-			s.begin()
-			s.tell()
-		case <-s.watch.news:
-			s.tell()
+			s.markSynced()
+			s.broadcastStatus()
+		case <-s.watch.updated:
+			s.broadcastStatus()
 		}
 	}
 }
 
-// begin counts the first list in.
-func (s *Source) begin() {
+// markSynced records the resourceVersion of the first list of pods, and closes the channel of Synced.
+func (s *Source) markSynced() {
 	s.mu.Lock()
 	s.seen = max(s.seen, facts.Version(s.pods.LastSyncResourceVersion()))
 	s.mu.Unlock()
 	close(s.synced)
 }
 
-// Synced is closed once the first list of pods and nodes has been delivered.
+// Synced returns a channel that is closed once the first list of pods and nodes has been delivered.
 func (s *Source) Synced() <-chan struct{} { return s.synced }
 
-// Problem tells why the source does not deliver; empty when it does.
+// Problem returns why the source does not deliver, or "" if it does.
 func (s *Source) Problem() string {
-	if err := s.watch.problem(); err != nil {
+	if err := s.watch.firstProblem(); err != nil {
 		return err.Error()
 	}
 	return ""
 }
 
-// Open sends all that is known of an application, and from then on every change, until closed.
+// Open calls sink with all of an application's pods and nodes, and then with each change, until the returned function is called.
 func (s *Source) Open(namespace, application string, groups map[string][]string, sink func(facts.Changes)) func() {
-	v := &view{key: namespace + "/" + application, groups: groups, sink: sink, nodes: map[string]tolerations{}}
+	v := &subscription{key: namespace + "/" + application, groups: groups, sink: sink, nodes: map[string]tolerations{}}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.views[v.key] = append(s.views[v.key], v)
-	c := s.changes()
-	c.Reports = s.report()
+	s.subscriptions[v.key] = append(s.subscriptions[v.key], v)
+	c := s.newChanges()
+	c.Reports = s.statusReport()
 	for _, p := range s.podsBy(byApplication, v.key) {
-		s.include(&c, v, p)
+		s.includePod(&c, v, p)
 	}
 	v.sink(c)
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.views[v.key] = slices.DeleteFunc(s.views[v.key], func(other *view) bool { return other == v })
-		if len(s.views[v.key]) == 0 {
-			delete(s.views, v.key)
+		s.subscriptions[v.key] = slices.DeleteFunc(s.subscriptions[v.key], func(other *subscription) bool { return other == v })
+		if len(s.subscriptions[v.key]) == 0 {
+			delete(s.subscriptions, v.key)
 		}
 	}
 }
 
+// podsBy returns the cached pods with that key in the named index.
 func (s *Source) podsBy(index, key string) []*corev1.Pod {
 	found, err := s.pods.GetIndexer().ByIndex(index, key)
 	if err != nil {
@@ -177,19 +179,21 @@ func (s *Source) podsBy(index, key string) []*corev1.Pod {
 	return pods
 }
 
-func (s *Source) changes() facts.Changes {
+// newChanges returns empty changes with the current time and resourceVersion. The caller holds s.mu.
+func (s *Source) newChanges() facts.Changes {
 	return facts.Changes{At: decision.Unix(s.clock.Now()), Seen: s.seen, Pods: map[string]*facts.Pod{}, Nodes: map[string]*facts.Node{}}
 }
 
-// include puts a pod, and its node when the view may not know its facts, among the changes.
-func (s *Source) include(c *facts.Changes, v *view, p *corev1.Pod) {
+// includePod adds a pod to the changes. It also adds the pod's node, if the set is new there or its tolerations have changed.
+func (s *Source) includePod(c *facts.Changes, v *subscription, p *corev1.Pod) {
 	zone := ""
-	if n := s.node(p.Spec.NodeName); n != nil {
+	if n := s.cachedNode(p.Spec.NodeName); n != nil {
 		zone = n.Labels[corev1.LabelTopologyZone]
 		if v.nodes[n.Name] == nil {
 			v.nodes[n.Name] = tolerations{}
 		}
-		sets, set := v.nodes[n.Name], p.Labels[labelSet]
+		sets := v.nodes[n.Name]
+		set := p.Labels[labelSet]
 		if was, known := sets[set]; !known || !slices.Equal(was, p.Spec.Tolerations) {
 			sets[set] = p.Spec.Tolerations
 			c.Nodes[n.Name] = nodeFacts(n, sets)
@@ -200,7 +204,7 @@ func (s *Source) include(c *facts.Changes, v *view, p *corev1.Pod) {
 	}
 }
 
-// rowOf is podFacts for a cached pod. Collectors do not ask a pod whose address another pod has too.
+// rowOf returns podFacts for a cached pod. It marks a pod that shares its address, so that collectors do not query it.
 func (s *Source) rowOf(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod {
 	row := podFacts(p, zone, groups)
 	if row != nil && s.Shared(addressOf(p)) {
@@ -209,7 +213,8 @@ func (s *Source) rowOf(p *corev1.Pod, zone string, groups map[string][]string) *
 	return row
 }
 
-func (s *Source) node(name string) *corev1.Node {
+// cachedNode returns the node from the cache, or nil.
+func (s *Source) cachedNode(name string) *corev1.Node {
 	if name == "" {
 		return nil
 	}
@@ -220,22 +225,22 @@ func (s *Source) node(name string) *corev1.Node {
 	return o.(*corev1.Node)
 }
 
-func (s *Source) podChanged(o any) { s.podEvent(o, s.include) }
+func (s *Source) podChanged(o any) { s.podEvent(o, s.includePod) }
 
-// podUpdated also tells the application that a pod has left, by a change of its label.
+// podUpdated delivers the pod's new state. If its label now names another application, the old one sees the pod as gone.
 func (s *Source) podUpdated(was, is any) {
-	if !slices.Equal(keyOf(was.(*corev1.Pod)), keyOf(is.(*corev1.Pod))) {
+	if !slices.Equal(applicationKeys(was.(*corev1.Pod)), applicationKeys(is.(*corev1.Pod))) {
 		s.podGone(was)
 	}
 	s.podChanged(is)
 }
 
 func (s *Source) podGone(o any) {
-	s.podEvent(o, func(c *facts.Changes, _ *view, p *corev1.Pod) { c.Pods[p.Name] = nil })
+	s.podEvent(o, func(c *facts.Changes, _ *subscription, p *corev1.Pod) { c.Pods[p.Name] = nil })
 }
 
-// podEvent sends a change to the views of the pod's application.
-func (s *Source) podEvent(o any, change func(*facts.Changes, *view, *corev1.Pod)) {
+// podEvent records the pod's resourceVersion, and sends a change to the subscriptions of the pod's application.
+func (s *Source) podEvent(o any, change func(*facts.Changes, *subscription, *corev1.Pod)) {
 	if gone, ok := o.(cache.DeletedFinalStateUnknown); ok {
 		o = gone.Obj
 	}
@@ -246,21 +251,22 @@ func (s *Source) podEvent(o any, change func(*facts.Changes, *view, *corev1.Pod)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seen = max(s.seen, facts.Version(p.ResourceVersion))
-	s.send(p, change)
+	s.sendPodChange(p, change)
 }
 
-// send applies a change of a pod to each view of its application. The caller holds s.mu.
-func (s *Source) send(p *corev1.Pod, change func(*facts.Changes, *view, *corev1.Pod)) {
-	for _, key := range keyOf(p) {
-		for _, v := range s.views[key] {
-			c := s.changes()
+// sendPodChange sends a change of a pod to each subscription of its application. The caller holds s.mu.
+func (s *Source) sendPodChange(p *corev1.Pod, change func(*facts.Changes, *subscription, *corev1.Pod)) {
+	for _, key := range applicationKeys(p) {
+		for _, v := range s.subscriptions[key] {
+			c := s.newChanges()
 			change(&c, v, p)
 			v.sink(c)
 		}
 	}
 }
 
-// nodeChanged tells every view that has pods on the node. A node that is gone stays known by its pods only.
+// nodeChanged sends the node and its pods to every subscription that has or had pods on it.
+// A deleted node is removed, and only its pods still name it.
 func (s *Source) nodeChanged(o any) {
 	if gone, ok := o.(cache.DeletedFinalStateUnknown); ok {
 		o = gone.Obj
@@ -271,25 +277,25 @@ func (s *Source) nodeChanged(o any) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	there := s.node(n.Name)
+	current := s.cachedNode(n.Name)
 	hosted := map[string][]*corev1.Pod{}
 	for _, p := range s.podsBy(byNode, n.Name) {
-		for _, key := range keyOf(p) {
+		for _, key := range applicationKeys(p) {
 			hosted[key] = append(hosted[key], p)
 		}
 	}
-	for v := range s.allViews {
+	for v := range s.allSubscriptions {
 		if v.nodes[n.Name] == nil && len(hosted[v.key]) == 0 {
 			continue
 		}
-		c := s.changes()
+		c := s.newChanges()
 		for _, p := range hosted[v.key] {
-			s.include(&c, v, p)
+			s.includePod(&c, v, p)
 		}
 		if sets := v.nodes[n.Name]; sets != nil {
 			c.Nodes[n.Name] = nil
-			if there != nil {
-				c.Nodes[n.Name] = nodeFacts(there, sets)
+			if current != nil {
+				c.Nodes[n.Name] = nodeFacts(current, sets)
 			} else {
 				delete(v.nodes, n.Name)
 			}
@@ -300,7 +306,7 @@ func (s *Source) nodeChanged(o any) {
 	}
 }
 
-// nodeUpdated ignores what changes no fact, such as a heartbeat.
+// nodeUpdated calls nodeChanged, unless the update changes no fact, as a heartbeat does not.
 func (s *Source) nodeUpdated(was, is any) {
 	a, b := was.(*corev1.Node), is.(*corev1.Node)
 	if *nodeFacts(a, nil) != *nodeFacts(b, nil) || !equality.Semantic.DeepEqual(a.Spec.Taints, b.Spec.Taints) {
@@ -308,8 +314,8 @@ func (s *Source) nodeUpdated(was, is any) {
 	}
 }
 
-func (s *Source) allViews(yield func(*view) bool) {
-	for _, views := range s.views {
+func (s *Source) allSubscriptions(yield func(*subscription) bool) {
+	for _, views := range s.subscriptions {
 		for _, v := range views {
 			if !yield(v) {
 				return
@@ -318,22 +324,23 @@ func (s *Source) allViews(yield func(*view) bool) {
 	}
 }
 
-// tell sends the source's status to every view.
-func (s *Source) tell() {
+// broadcastStatus sends the source's status to every subscription.
+func (s *Source) broadcastStatus() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for v := range s.allViews {
-		c := s.changes()
-		c.Reports = s.report()
+	for v := range s.allSubscriptions {
+		c := s.newChanges()
+		c.Reports = s.statusReport()
 		v.sink(c)
 	}
 }
 
-// report returns the source's status. It is not OK before the first list, or without permission. A lost connection
+// statusReport returns the source's status. It is not OK before the first list, or without permission. A lost connection
 // shows only in the age.
-func (s *Source) report() []facts.Report {
+func (s *Source) statusReport() []facts.Report {
 	r := facts.Report{Collector: facts.Kubernetes, OK: true, Error: s.Problem()}
-	if err := s.watch.problem(); apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) {
+	err := s.watch.firstProblem()
+	if apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) {
 		r.OK = false
 	}
 	select {

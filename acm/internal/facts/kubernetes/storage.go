@@ -74,7 +74,7 @@ func writableMounts(p *corev1.Pod, volume string) (mounts []corev1.VolumeMount) 
 	return mounts
 }
 
-// storageOf returns the facts Ephemeral and Mounts.
+// storageOf returns the values of facts.Pod.Ephemeral and facts.Pod.Mounts.
 func storageOf(p *corev1.Pod) (ephemeral bool, isPVCAt map[string]bool) {
 	volumes, mounts := dataVolumes(p)
 	if !slices.ContainsFunc(volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }) {

@@ -14,7 +14,7 @@ import (
 func factsOfTrimmed(t *testing.T, fields string) *facts.Pod {
 	p := &web().pods[0]
 	require.NoError(t, yaml.UnmarshalStrict([]byte(fields), p))
-	trimmed, err := trim(p)
+	trimmed, err := trimForCache(p)
 	require.NoError(t, err)
 	require.Equal(t, podFacts(p, "", nil), podFacts(trimmed.(*corev1.Pod), "", nil))
 	return podFacts(p, "", nil)

@@ -12,7 +12,7 @@ import (
 // open or close while its pod is missing.
 type tolerations map[string][]corev1.Toleration
 
-// repelledBy says whether a taint keeps one of the sets off the node, by the scheduler's rule (plugin TaintToleration).
+// repelledBy reports whether a taint keeps one of the sets off the node, by the scheduler's rule (plugin TaintToleration).
 // Autoscalers taint a node that they empty, where kubectl drain cordons it.
 func (t tolerations) repelledBy(taint corev1.Taint) bool {
 	if taint.Effect == corev1.TaintEffectPreferNoSchedule || isCondition(taint.Key) {
@@ -26,12 +26,12 @@ func (t tolerations) repelledBy(taint corev1.Taint) bool {
 	return false
 }
 
-// isCondition says whether a taint only repeats the node's health or its cordon, which are facts already.
+// isCondition reports whether a taint only repeats the node's health or its cordon, which are facts already.
 func isCondition(key string) bool {
 	return strings.HasPrefix(key, "node.kubernetes.io/") || strings.HasPrefix(key, "node.cloudprovider.kubernetes.io/")
 }
 
-// tolerationsOf leaves out the tolerations of conditions, which nearly every pod has.
+// tolerationsOf returns the pod's tolerations, without those for node conditions, which nearly every pod has.
 func tolerationsOf(p *corev1.Pod) []corev1.Toleration {
 	var list []corev1.Toleration
 	for _, t := range p.Spec.Tolerations {

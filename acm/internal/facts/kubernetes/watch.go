@@ -19,47 +19,46 @@ import (
 )
 
 const (
-	// SyncLimit is how long the first list of a kind may keep silent before it is asked for in another way.
+	// SyncLimit is how long a streamed list may send nothing before the source falls back to a list in pages.
 	SyncLimit = 30 * time.Second
 	// ListLimit is how long one page of a list may take.
 	ListLimit = 2 * time.Minute
-	// Turn is how long the API server is asked to keep a watch open before it ends it and another one goes on from
-	// there. An end in time is the only sign of life that a quiet cluster gives: bookmarks come once a minute, and only
-	// where something has changed. Two seconds before the end there is one, if anything has, so that the next watch
-	// does not begin too far back.
-	Turn = 4 * time.Second
-	// Slack is how late that end may come before the watch is given up.
-	Slack = 4 * time.Second
+	// WatchTimeout is the timeout that the API server gets for each watch. The next watch continues where the last one ended.
+	// A watch that ends on time is the only sign of life from a quiet cluster: bookmarks come once a minute, and only if something has
+	// changed. If anything has, the API server also sends one two seconds before the end, so that the next watch does not start too far back.
+	WatchTimeout = 4 * time.Second
+	// WatchGracePeriod is how late that end may come before the watch is abandoned.
+	WatchGracePeriod = 4 * time.Second
 )
 
 var (
 	errNotListed = errors.New("not listed yet")
 	errBroken    = errors.New("the watch has ended too early and is being renewed")
-	errSilent    = fmt.Errorf("the watch did not end within %s, as it was asked to; is there a proxy that holds watches back? It is being renewed", Turn+Slack)
-	// errNoStream has client-go list in pages.
+	errSilent    = fmt.Errorf("the watch did not end within %s, as it was asked to; is there a proxy that holds watches back? It is being renewed", WatchTimeout+WatchGracePeriod)
+	// errNoStream makes client-go list in pages.
 	errNoStream = errors.New("the streamed list did not end")
 )
 
-// watchState knows until when the watches have told everything.
+// watchState tracks, for each resource, up to which time its watch has delivered every change, and what is wrong with it.
 type watchState struct {
 	clock clock.WithTicker
-	// news is told whenever something here has changed.
-	news chan struct{}
+	// updated receives a signal whenever the state changes.
+	updated chan struct{}
 
 	mu       sync.Mutex
 	problems map[string]error
 	// paged are the resources whose streamed list did not end.
 	paged map[string]bool
-	// proven is until when all changes of a resource have been told.
-	proven map[string]time.Time
+	// completeUntil is the time up to which all changes of a resource have been delivered.
+	completeUntil map[string]time.Time
 }
 
 func newWatchState(c clock.WithTicker) *watchState {
-	return &watchState{clock: c, news: make(chan struct{}, 1), problems: map[string]error{}, paged: map[string]bool{}, proven: map[string]time.Time{}}
+	return &watchState{clock: c, updated: make(chan struct{}, 1), problems: map[string]error{}, paged: map[string]bool{}, completeUntil: map[string]time.Time{}}
 }
 
-// problem tells which watch says nothing, and why; nil when all do.
-func (w *watchState) problem() error {
+// firstProblem returns the error of the first resource whose watch does not deliver, or nil.
+func (w *watchState) firstProblem() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, resource := range slices.Sorted(maps.Keys(w.problems)) {
@@ -70,13 +69,13 @@ func (w *watchState) problem() error {
 	return nil
 }
 
-// asOf is until when all changes of all resources have been told; the zero time when that of any is not known.
+// asOf returns the time up to which all changes of all resources have been delivered. It is zero if that is unknown for any of them.
 func (w *watchState) asOf() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var oldest time.Time
 	for resource := range w.problems {
-		at := w.proven[resource]
+		at := w.completeUntil[resource]
 		if at.IsZero() {
 			return at
 		}
@@ -87,41 +86,43 @@ func (w *watchState) asOf() time.Time {
 	return oldest
 }
 
-// fail notes what is wrong with a resource, until a watch of it has proven something.
-func (w *watchState) fail(resource string, problem error) {
+// setProblem records what is wrong with a resource's watch, until the next markComplete.
+func (w *watchState) setProblem(resource string, problem error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.problems[resource] = problem
-	w.changed()
+	w.signalUpdate()
 }
 
-// prove notes that a watch has told all that was so at a time. An earlier proof than the last says nothing new.
-func (w *watchState) prove(resource string, at time.Time) {
+// markComplete records that all changes of a resource up to a time have been delivered, and clears its problem.
+// It never moves that time back.
+func (w *watchState) markComplete(resource string, at time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if at.After(w.proven[resource]) {
-		w.proven[resource] = at
+	if at.After(w.completeUntil[resource]) {
+		w.completeUntil[resource] = at
 	}
 	w.problems[resource] = nil
-	w.changed()
+	w.signalUpdate()
 }
 
-func (w *watchState) unproven(resource string) bool {
+// neverComplete reports whether markComplete has not been called for the resource yet.
+func (w *watchState) neverComplete(resource string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.proven[resource].IsZero()
+	return w.completeUntil[resource].IsZero()
 }
 
-func (w *watchState) changed() {
+func (w *watchState) signalUpdate() {
 	select {
-	case w.news <- struct{}{}:
+	case w.updated <- struct{}{}:
 	default:
 	}
 }
 
-// of lists and watches a resource, all namespaces, and keeps the state.
-func (w *watchState) of(resource string, client rest.Interface, label string) cache.ListerWatcher {
-	w.fail(resource, errNotListed)
+// listWatchFor returns a ListerWatcher for a resource in all namespaces, which records its progress and its errors in w.
+func (w *watchState) listWatchFor(resource string, client rest.Interface, label string) cache.ListerWatcher {
+	w.setProblem(resource, errNotListed)
 	lw := cache.NewFilteredListWatchFromClient(client, resource, metav1.NamespaceAll, func(o *metav1.ListOptions) {
 		o.LabelSelector, o.FieldSelector = label, fields.Everything().String()
 	})
@@ -131,7 +132,7 @@ func (w *watchState) of(resource string, client rest.Interface, label string) ca
 			defer cancel()
 			list, err := lw.ListWithContext(ctx, o)
 			if err != nil {
-				w.fail(resource, fmt.Errorf("listing: %w", err))
+				w.setProblem(resource, fmt.Errorf("listing: %w", err))
 			}
 			return list, err
 		},
@@ -143,8 +144,8 @@ func (w *watchState) of(resource string, client rest.Interface, label string) ca
 			if lists {
 				o.ResourceVersion = ""
 			}
-			return w.listen(ctx, resource, o.ResourceVersion, func(ctx context.Context, version string) (watch.Interface, error) {
-				next := metav1.ListOptions{ResourceVersion: version, AllowWatchBookmarks: true, TimeoutSeconds: new(int64(Turn / time.Second))}
+			return w.startChainedWatch(ctx, resource, o.ResourceVersion, func(ctx context.Context, version string) (watch.Interface, error) {
+				next := metav1.ListOptions{ResourceVersion: version, AllowWatchBookmarks: true, TimeoutSeconds: new(int64(WatchTimeout / time.Second))}
 				if version == "" {
 					next = o
 				}
@@ -154,26 +155,27 @@ func (w *watchState) of(resource string, client rest.Interface, label string) ca
 	}
 }
 
+// pagesOnly reports whether a streamed list of the resource has timed out before.
 func (w *watchState) pagesOnly(resource string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.paged[resource]
 }
 
-// opens begins a watch from a version on; without one it lists all there is first.
-type opens func(ctx context.Context, version string) (watch.Interface, error)
+// openWatchFunc starts a watch at a resourceVersion. Without one, the watch first streams all existing objects.
+type openWatchFunc func(ctx context.Context, version string) (watch.Interface, error)
 
-// listen begins a watch that goes on for as long as one follows the other.
-func (w *watchState) listen(ctx context.Context, resource, version string, open opens) (watch.Interface, error) {
+// startChainedWatch opens the first watch of a chainedWatch, and forwards events in the background.
+func (w *watchState) startChainedWatch(ctx context.Context, resource, version string, open openWatchFunc) (watch.Interface, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &chainedWatch{state: w, resource: resource, version: version, open: open, stopped: ctx, stop: cancel, events: make(chan watch.Event)}
 	began := w.clock.Now()
-	first, err := s.next()
+	first, err := s.openNext()
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	go s.pass(first, began)
+	go s.forwardAll(first, began)
 	return s, nil
 }
 
@@ -181,30 +183,31 @@ func (w *watchState) listen(ctx context.Context, resource, version string, open 
 type chainedWatch struct {
 	state    *watchState
 	resource string
-	// version is that of the last event; empty until all there is has been told.
+	// version is the resourceVersion of the last event. It is empty until the initial list is complete.
 	version string
-	open    opens
+	open    openWatchFunc
 	stopped context.Context
 	stop    context.CancelFunc
 	events  chan watch.Event
 }
 
-// ResultChan gives the events.
+// ResultChan returns the channel of events.
 func (s *chainedWatch) ResultChan() <-chan watch.Event { return s.events }
 
 // Stop ends the watch; the reflector calls it at every end.
 func (s *chainedWatch) Stop() { s.stop() }
 
-func (s *chainedWatch) pass(i watch.Interface, began time.Time) {
+// forwardAll forwards the events of one short watch after another, until one fails or Stop is called.
+func (s *chainedWatch) forwardAll(i watch.Interface, began time.Time) {
 	defer close(s.events)
 	for {
-		goesOn := s.turn(i, began)
+		canContinue := s.forwardOne(i, began)
 		i.Stop()
-		if !goesOn {
+		if !canContinue {
 			return
 		}
 		began = s.state.clock.Now()
-		next, err := s.next()
+		next, err := s.openNext()
 		if err != nil {
 			return
 		}
@@ -212,92 +215,98 @@ func (s *chainedWatch) pass(i watch.Interface, began time.Time) {
 	}
 }
 
-func (s *chainedWatch) next() (watch.Interface, error) {
+// openNext opens a watch at the last resourceVersion, and records a failure in the state.
+func (s *chainedWatch) openNext() (watch.Interface, error) {
 	i, err := s.open(s.stopped, s.version)
 	if err != nil && s.stopped.Err() == nil {
-		s.state.fail(s.resource, fmt.Errorf("watching: %w", err))
+		s.state.setProblem(s.resource, fmt.Errorf("watching: %w", err))
 	}
 	return i, err
 }
 
-// turn passes one watch on to its end and says whether another may follow at once. Else client-go begins anew, in its
-// own time.
-func (s *chainedWatch) turn(i watch.Interface, began time.Time) (goesOn bool) {
-	patience := func() time.Duration { return Turn + Slack }
+// forwardOne forwards the events of one short watch, and reports whether the next one may follow at once.
+// If not, client-go starts over after its own backoff.
+func (s *chainedWatch) forwardOne(i watch.Interface, began time.Time) (canContinue bool) {
+	timeout := WatchTimeout + WatchGracePeriod
 	if s.version == "" {
-		patience = func() time.Duration { return SyncLimit }
+		timeout = SyncLimit
 	}
-	over := s.state.clock.NewTimer(patience())
-	defer func() { over.Stop() }()
+	timer := s.state.clock.NewTimer(timeout)
+	defer func() { timer.Stop() }()
 	for {
 		select {
 		case <-s.stopped.Done():
 			return false
-		case <-over.C():
-			return s.overdue()
+		case <-timer.C():
+			return s.handleTimeout()
 		case e, more := <-i.ResultChan():
 			if !more {
-				return s.ended(began)
+				return s.handleEnd(began)
 			}
 			select {
 			case s.events <- e:
 			case <-s.stopped.Done():
 				return false
 			}
-			switch listed := s.heard(e, began); {
-			case listed:
+			listEnded := s.recordEvent(e, began)
+			if listEnded {
 				return true
-			case s.version == "": // a list that goes on
-				over.Stop()
-				over = s.state.clock.NewTimer(patience())
+			}
+			if s.version == "" { // the list is making progress
+				timer.Stop()
+				timer = s.state.clock.NewTimer(timeout)
 			}
 		}
 	}
 }
 
-// heard records the watch's progress and says whether the event ends a list. A bookmark proves that everything before
-// the watch's start was delivered. A list's objects are delivered only after its end. So only the first list is a
-// proof: no view gets facts before its delivery.
-func (s *chainedWatch) heard(e watch.Event, began time.Time) (listed bool) {
+// recordEvent records the watch's progress, and reports whether the event ends a streamed list.
+// A bookmark proves that everything before the watch's start was delivered. The informer delivers a list's objects only after its end.
+// So only the end of the first list is such a proof, since no subscription gets facts before that delivery.
+func (s *chainedWatch) recordEvent(e watch.Event, began time.Time) (listEnded bool) {
 	o, ok := e.Object.(metav1.Object)
 	if !ok || e.Type == watch.Error {
 		return false
 	}
-	lists := s.version == ""
-	listed = lists && e.Type == watch.Bookmark && o.GetAnnotations()[metav1.InitialEventsAnnotationKey] == "true"
-	if !lists || listed {
+	listing := s.version == ""
+	isBookmark := e.Type == watch.Bookmark
+	listEnded = listing && isBookmark && o.GetAnnotations()[metav1.InitialEventsAnnotationKey] == "true"
+	if !listing || listEnded {
 		s.version = o.GetResourceVersion()
 	}
-	if e.Type == watch.Bookmark && !lists || listed && s.state.unproven(s.resource) {
-		s.state.prove(s.resource, began)
+	isWatchBookmark := isBookmark && !listing
+	endsFirstList := listEnded && s.state.neverComplete(s.resource)
+	if isWatchBookmark || endsFirstList {
+		s.state.markComplete(s.resource, began)
 	}
-	return listed
+	return listEnded
 }
 
-// ended checks whether the API server ended the watch on time. Then the watch delivered every change. After any other
-// end, changes may be missing until the next watch delivers them.
-func (s *chainedWatch) ended(began time.Time) (goesOn bool) {
-	early := Turn - s.state.clock.Since(began)
+// handleEnd reports whether the API server ended the watch on time, which proves that it delivered every change.
+// After any other end, changes may be missing until the next watch delivers them.
+func (s *chainedWatch) handleEnd(began time.Time) (canContinue bool) {
+	early := WatchTimeout - s.state.clock.Since(began)
 	if s.stopped.Err() != nil {
 		return false
 	}
-	if s.version == "" || early > Turn/100 { // the two clocks need not go alike
-		s.state.fail(s.resource, errBroken)
+	if s.version == "" || early > WatchTimeout/100 { // the API server's clock may run a little faster
+		s.state.setProblem(s.resource, errBroken)
 		return false
 	}
-	s.state.prove(s.resource, began.Add(Turn))
+	s.state.markComplete(s.resource, began.Add(WatchTimeout))
 	return true
 }
 
-// overdue gives a watch up that is held back.
-func (s *chainedWatch) overdue() (goesOn bool) {
+// handleTimeout abandons a watch that did not end on time. After a stuck watch, the next one may follow.
+// After a stuck list, it makes client-go list in pages.
+func (s *chainedWatch) handleTimeout() (canContinue bool) {
 	if s.version != "" {
-		s.state.fail(s.resource, errSilent)
+		s.state.setProblem(s.resource, errSilent)
 		return true
 	}
 	s.state.mu.Lock()
 	s.state.paged[s.resource] = true
 	s.state.mu.Unlock()
-	s.state.fail(s.resource, fmt.Errorf("the list did not end within %s; is there a proxy that holds watches back? It is asked for in pages now", SyncLimit))
+	s.state.setProblem(s.resource, fmt.Errorf("the list did not end within %s; is there a proxy that holds watches back? It is asked for in pages now", SyncLimit))
 	return false
 }

@@ -184,7 +184,7 @@ func TestFactsGrowOldWhileWatchesAreOpenAndTellNothing(t *testing.T) {
 	passes(t, c, time.Second, "a quiet cluster's facts are young", func() bool {
 		return s.Problem() == "" && store.Snapshot().Collectors()[facts.Kubernetes].AsOf > 1764547200+60
 	})
-	require.LessOrEqual(t, age(store.Snapshot(), c), Turn+Slack)
+	require.LessOrEqual(t, age(store.Snapshot(), c), WatchTimeout+WatchGracePeriod)
 
 	p.mu.Lock()
 	p.holds, p.version = true, "11"
@@ -192,7 +192,7 @@ func TestFactsGrowOldWhileWatchesAreOpenAndTellNothing(t *testing.T) {
 	p.mu.Unlock()
 	passes(t, c, time.Second, "it is said", func() bool { return strings.Contains(s.Problem(), "did not end within 8s, as it was asked to") })
 	began := c.Now()
-	passes(t, c, Turn, "watches are begun anew for minutes", func() bool {
+	passes(t, c, WatchTimeout, "watches are begun anew for minutes", func() bool {
 		require.NotEmpty(t, s.Problem(), "a new watch proves nothing by being open")
 		return c.Since(began) > 5*time.Minute
 	})
@@ -204,7 +204,7 @@ func TestFactsGrowOldWhileWatchesAreOpenAndTellNothing(t *testing.T) {
 	p.holds = false
 	p.mu.Unlock()
 	passes(t, c, time.Second, "the pod's change is found, and the facts are young", func() bool {
-		return s.Problem() == "" && store.Snapshot().Seen() == 11 && age(store.Snapshot(), c) <= Turn+Slack
+		return s.Problem() == "" && store.Snapshot().Seen() == 11 && age(store.Snapshot(), c) <= WatchTimeout+WatchGracePeriod
 	})
 }
 
@@ -212,13 +212,13 @@ func TestFactsGrowOldWhileWatchesAreOpenAndTellNothing(t *testing.T) {
 func TestOnlyAWatchThatEndsInTimeProvesThatAllWasTold(t *testing.T) {
 	c := clocktesting.NewFakeClock(time.Unix(1764547200, 0))
 	w := newWatchState(c)
-	w.fail("pods", errNotListed)
+	w.setProblem("pods", errNotListed)
 	turn := func(lasts time.Duration, events ...watch.Event) {
 		source, begun := watch.NewFakeWithChanSize(len(events), false), 0
 		for _, e := range events {
 			source.Action(e.Type, e.Object)
 		}
-		i, err := w.listen(t.Context(), "pods", "10", func(context.Context, string) (watch.Interface, error) {
+		i, err := w.startChainedWatch(t.Context(), "pods", "10", func(context.Context, string) (watch.Interface, error) {
 			if begun++; begun > 1 {
 				return nil, errNoStream
 			}
@@ -233,21 +233,21 @@ func TestOnlyAWatchThatEndsInTimeProvesThatAllWasTold(t *testing.T) {
 		_, more := <-i.ResultChan()
 		require.False(t, more)
 	}
-	turn(Turn / 2)
+	turn(WatchTimeout / 2)
 	require.True(t, w.asOf().IsZero())
-	require.ErrorIs(t, w.problem(), errBroken)
+	require.ErrorIs(t, w.firstProblem(), errBroken)
 
-	turn(Turn)
+	turn(WatchTimeout)
 	proven := w.asOf()
 	require.Equal(t, c.Now(), proven)
-	require.ErrorIs(t, w.problem(), errNoStream, "the next one could not begin")
+	require.ErrorIs(t, w.firstProblem(), errNoStream, "the next one could not begin")
 
-	turn(Turn/2, watch.Event{Type: watch.Modified, Object: &corev1.Pod{}})
+	turn(WatchTimeout/2, watch.Event{Type: watch.Modified, Object: &corev1.Pod{}})
 	require.Equal(t, proven, w.asOf(), "it may be of long ago")
 	began := c.Now()
-	turn(Turn/2, watch.Event{Type: watch.Bookmark, Object: &corev1.Pod{}})
+	turn(WatchTimeout/2, watch.Event{Type: watch.Bookmark, Object: &corev1.Pod{}})
 	require.Equal(t, began, w.asOf(), "all of before the watch was told before a bookmark")
 
-	w.fail("nodes", errNotListed)
+	w.setProblem("nodes", errNotListed)
 	require.True(t, w.asOf().IsZero(), "the facts are as old as the older of both")
 }

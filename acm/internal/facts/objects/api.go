@@ -14,23 +14,23 @@ import (
 	"assent.dev/assent/proto/quota"
 )
 
-// The rate of one namespace's lists. One for all would let a team delay the others.
+// The rate limit for one namespace's lists. A shared limit would let one team delay the others.
 const (
 	namespaceQPS   = 10
 	namespaceBurst = 50
 )
 
-// maxStatusBytes of a refusal are read.
+// maxStatusBytes is how much of an error response is read.
 const maxStatusBytes = 4 << 10
 
-// api is the way to the API server that all applications share. It is plain HTTP, since client-go reads a body of any size.
-type api struct {
+// apiClient is the client of the API server that all applications share. It uses plain HTTP, since client-go reads a body of any size.
+type apiClient struct {
 	client *http.Client
 	server *url.URL
 	rates  quota.Rates
 }
 
-func newAPI(find func() (*rest.Config, error)) (*api, error) {
+func newAPIClient(find func() (*rest.Config, error)) (*apiClient, error) {
 	config, err := find()
 	if err != nil {
 		return nil, err
@@ -41,13 +41,13 @@ func newAPI(find func() (*rest.Config, error)) (*api, error) {
 	}
 	transport, err := rest.TransportFor(config)
 	// The transport would send the ACM's token along a redirect.
-	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &api{client: &http.Client{Transport: transport, CheckRedirect: stay}, server: server}, err
+	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &apiClient{client: &http.Client{Transport: transport, CheckRedirect: noRedirects}, server: server}, err
 }
 
-// get returns the body of a response with status 200.
-func (a *api) get(ctx context.Context, q query, parameters url.Values) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, q.address(a.server, parameters), nil)
+// openList sends a list or watch request, and returns the response's body. Any status but 200 is an error.
+func (a *apiClient) openList(ctx context.Context, q query, parameters url.Values) (io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, q.listURL(a.server, parameters), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (a *api) get(ctx context.Context, q query, parameters url.Values) (io.ReadC
 	switch response.StatusCode {
 	case http.StatusForbidden: // authorization comes first, so a misspelled resource gets this too
 		return nil, fmt.Errorf("the ACM may not list %[1]s in namespace %[2]s; check the spelling, or ask an admin to grant list and watch on %[1]s there "+
-			"to the ACM's ServiceAccount. A Policy in the namespace grants it only what the role view may read", q.qualified(), q.namespace)
+			"to the ACM's ServiceAccount. A Policy in the namespace grants it only what the role view may read", q.qualifiedResource(), q.namespace)
 	case http.StatusNotFound:
 		return nil, fmt.Errorf("%s has no resource %s in namespaces; see kubectl api-resources --namespaced", q.APIVersion, q.Resource)
 	}

@@ -23,7 +23,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/web"
 )
 
-// Name is the collector's, in a manifest.
+// Name is the collector's name in a manifest.
 const Name = "objects"
 
 const (
@@ -31,16 +31,17 @@ const (
 	maxListBytes = 2 << 20
 	// timeout is for all lists of one collection.
 	timeout = 5 * time.Second
-	// maxQuiet is how long a silent watch stands for an unchanged list. A broken connection is silent too.
+	// maxQuiet is how long a silent watch counts as proof that a list is unchanged. It is limited, since a broken connection is silent too.
 	maxQuiet = 10 * time.Second
 )
 
-// Kind makes collectors. The API server is looked for only when one of them runs.
+// Kind returns the constructor of this collector. config is called only when the first collector with valid settings is created.
 func Kind(config func() (*rest.Config, error)) collectorapi.Kind {
-	shared := sync.OnceValues(func() (*api, error) { return newAPI(config) })
+	shared := sync.OnceValues(func() (*apiClient, error) { return newAPIClient(config) })
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		c := &collector{lists: map[string]*listed{}}
-		if c.queries, c.invalid = parse(settings, a); c.invalid == nil {
+		c := &collector{lists: map[string]*cachedList{}}
+		c.queries, c.invalid = parseQueries(settings, a)
+		if c.invalid == nil {
 			c.api, c.invalid = shared()
 		}
 		return c
@@ -48,23 +49,24 @@ func Kind(config func() (*rest.Config, error)) collectorapi.Kind {
 }
 
 type collector struct {
-	api     *api
+	api     *apiClient
 	queries []query
 	invalid error
-	lists   map[string]*listed
+	lists   map[string]*cachedList
 	watches sync.WaitGroup
 }
 
-// listed is one complete list.
-type listed struct {
+// cachedList is one complete list, as the API server sent it and decoded.
+type cachedList struct {
 	text    []byte
 	objects map[string]any
-	// unchanged holds while a watch from the list's resourceVersion is open, and has sent nothing.
+	// unchanged is true while a watch from the list's resourceVersion is open, and has sent nothing.
 	unchanged atomic.Bool
 	stop      context.CancelFunc
 }
 
-// Collect fails as a whole, which holds steps with facts.missing. To `some job in list`, an absent list would be an empty one.
+// Collect returns all lists as raw facts. If one cannot be read, the whole collector fails, and steps wait with facts.missing.
+// Otherwise `some job in list` would treat an absent list like an empty one.
 func (c *collector) Collect(ctx context.Context, _ *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	if c.invalid != nil {
 		return nil, c.invalid
@@ -73,7 +75,7 @@ func (c *collector) Collect(ctx context.Context, _ *facts.Snapshot, now time.Tim
 	defer cancel()
 	raw := map[string]any{}
 	for _, q := range c.queries {
-		if err := c.refresh(ctx, q, now); err != nil {
+		if err := c.refreshList(ctx, q, now); err != nil {
 			return nil, fmt.Errorf("%s: %w", q.key, err)
 		}
 		raw[q.key] = c.lists[q.key].objects
@@ -89,7 +91,8 @@ func (c *collector) Close() {
 	c.watches.Wait()
 }
 
-func (c *collector) refresh(ctx context.Context, q query, now time.Time) error {
+// refreshList lists the objects again and starts a new watch, unless the cached list is known to be unchanged.
+func (c *collector) refreshList(ctx context.Context, q query, now time.Time) error {
 	if old := c.lists[q.key]; old != nil {
 		if old.unchanged.Load() {
 			return web.AffordReply(ctx, old.text) // it still counts against the namespace's memory
@@ -100,26 +103,27 @@ func (c *collector) refresh(ctx context.Context, q query, now time.Time) error {
 	if c.api.rates.Of(q.namespace, now, namespaceQPS, namespaceBurst).Wait(ctx) != nil {
 		return fmt.Errorf("namespace %s needs more than %d lists a second; use fewer, or select objects that change less", q.namespace, namespaceQPS)
 	}
-	text, err := c.read(ctx, q)
+	text, err := c.fetchList(ctx, q)
 	if err != nil {
 		return err
 	}
-	objects, version, err := decode(text)
+	objects, version, err := decodeList(text)
 	if err != nil {
 		return err
 	}
 	watching, stop := context.WithTimeout(context.WithoutCancel(ctx), maxQuiet)
-	l := &listed{text: text, objects: objects, stop: stop}
+	l := &cachedList{text: text, objects: objects, stop: stop}
 	c.lists[q.key] = l
 	if version != "" { // an aggregated API may have none
-		c.watches.Go(func() { c.watch(watching, q, version, l) })
+		c.watches.Go(func() { c.watchForChange(watching, q, version, l) })
 	}
 	return nil
 }
 
-// read names no resourceVersion, so the list is the most recent one (Kubernetes API concepts, "Semantics for get and list").
-func (c *collector) read(ctx context.Context, q query) ([]byte, error) {
-	body, err := c.api.get(ctx, q, url.Values{"limit": {strconv.Itoa(maxObjects + 1)}})
+// fetchList returns a list's JSON.
+// It sends no resourceVersion, so the list is the most recent one (Kubernetes API concepts, "Semantics for get and list").
+func (c *collector) fetchList(ctx context.Context, q query) ([]byte, error) {
+	body, err := c.api.openList(ctx, q, url.Values{"limit": {strconv.Itoa(maxObjects + 1)}})
 	if err != nil {
 		return nil, err
 	}
@@ -134,9 +138,10 @@ func (c *collector) read(ctx context.Context, q query) ([]byte, error) {
 	return text, web.AffordReply(ctx, text)
 }
 
-// watch reads no event: the first byte, or any end, makes the next collection list again. Without a watch, each collection lists.
-func (c *collector) watch(ctx context.Context, q query, version string, l *listed) {
-	events, err := c.api.get(ctx, q, url.Values{"watch": {"true"}, "resourceVersion": {version}})
+// watchForChange marks the list as unchanged until the watch sends its first byte or ends. It decodes no event.
+// If the watch cannot be opened, each collection lists again.
+func (c *collector) watchForChange(ctx context.Context, q query, version string, l *cachedList) {
+	events, err := c.api.openList(ctx, q, url.Values{"watch": {"true"}, "resourceVersion": {version}})
 	if err != nil {
 		return
 	}
@@ -146,13 +151,14 @@ func (c *collector) watch(ctx context.Context, q query, version string, l *liste
 	_, _ = io.CopyN(io.Discard, events, 1) //nolint:errcheck // an error means the same as an event
 }
 
-// decode gives the objects by name.
-func decode(text []byte) (objects map[string]any, version string, err error) {
+// decodeList returns a list's objects by name, and its resourceVersion.
+func decodeList(text []byte) (objects map[string]any, version string, err error) {
 	var list struct {
 		Metadata metav1.ListMeta  `json:"metadata"`
 		Items    []map[string]any `json:"items"`
 	}
-	switch err := json.Unmarshal(text, &list); {
+	err = json.Unmarshal(text, &list)
+	switch {
 	case err != nil || list.Items == nil:
 		return nil, "", errors.New("the API server's answer is no list")
 	case len(list.Items) > maxObjects || list.Metadata.Continue != "":
@@ -163,7 +169,8 @@ func decode(text []byte) (objects map[string]any, version string, err error) {
 		// Both only repeat the object.
 		unstructured.RemoveNestedField(item, "metadata", "managedFields")
 		unstructured.RemoveNestedField(item, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
-		objects[(&unstructured.Unstructured{Object: item}).GetName()] = item
+		object := unstructured.Unstructured{Object: item}
+		objects[object.GetName()] = item
 	}
 	return objects, list.Metadata.ResourceVersion, nil
 }

@@ -36,15 +36,15 @@ type List struct {
 	Name       string `json:"name"`
 }
 
-// query is a checked List of one application.
+// query is a validated List, with one application's placeholders replaced.
 type query struct {
 	List
 	// key is the list's name in the facts.
 	key, namespace string
 }
 
-// parse gives the queries by key.
-func parse(settings map[string]any, a decision.ApplicationRef) ([]query, error) {
+// parseQueries validates the settings, and returns the application's queries, sorted by key.
+func parseQueries(settings map[string]any, a decision.ApplicationRef) ([]query, error) {
 	var lists map[string]List
 	if _, some := settings["port"]; some {
 		return nil, errors.New("port: this collector asks the API server; remove it")
@@ -72,7 +72,7 @@ func parse(settings map[string]any, a decision.ApplicationRef) ([]query, error) 
 			return nil, fmt.Errorf("%s.selector: want at most %d bytes", key, maxSelectorBytes)
 		}
 		q.Selector, q.Name = fill(q.Selector), fill(q.Name)
-		if err := q.check(); err != nil {
+		if err := q.validate(); err != nil {
 			return nil, fmt.Errorf("%s.%w", key, err)
 		}
 		queries = append(queries, q)
@@ -82,9 +82,10 @@ func parse(settings map[string]any, a decision.ApplicationRef) ([]query, error) 
 
 const example = `a list is written as "backups": {"api_version": "batch/v1", "resource": "jobs", "selector": "app=backup"}`
 
-// check admits nothing that could lead out of the namespace's path.
-func (l List) check() error {
-	switch _, err := labels.Parse(l.Selector); {
+// validate rejects invalid settings, Secrets, and anything that could lead out of the namespace's URL path.
+func (l List) validate() error {
+	_, err := labels.Parse(l.Selector)
+	switch {
 	case !apiVersion.MatchString(l.APIVersion):
 		return fmt.Errorf("api_version: %.80q, want v1 or GROUP/VERSION, such as batch/v1", l.APIVersion)
 	case len(content.IsDNS1123Label(l.Resource)) > 0:
@@ -99,8 +100,9 @@ func (l List) check() error {
 	return nil
 }
 
-// address selects a name in a list too. So a missing object gives an empty list, and only a missing resource gives 404.
-func (q query) address(server *url.URL, parameters url.Values) string {
+// listURL returns the URL of the list. It selects a single name by a field selector.
+// So a missing object gives an empty list, and only a missing resource gives 404.
+func (q query) listURL(server *url.URL, parameters url.Values) string {
 	prefix := "apis"
 	if q.APIVersion == "v1" {
 		prefix = "api"
@@ -114,21 +116,21 @@ func (q query) address(server *url.URL, parameters url.Values) string {
 	return server.JoinPath(prefix, q.APIVersion, "namespaces", q.namespace, q.Resource).String() + "?" + parameters.Encode()
 }
 
-// qualified is the resource as kubectl create role takes it.
-func (q query) qualified() string {
+// qualifiedResource returns RESOURCE.GROUP, as kubectl create role takes it.
+func (q query) qualifiedResource() string {
 	return strings.TrimRight(q.Resource+"."+path.Dir(q.APIVersion), ".")
 }
 
 // Check refuses settings that are wrong for every application.
 func Check(settings map[string]any) error {
-	_, err := parse(settings, decision.ApplicationRef{Namespace: "n", Name: "a"})
+	_, err := parseQueries(settings, decision.ApplicationRef{Namespace: "n", Name: "a"})
 	return err
 }
 
-// Doubts are none: Check refuses a misspelled placeholder.
+// Doubts returns no warnings, since Check rejects a misspelled placeholder.
 func Doubts(map[string]any) []string { return nil }
 
-// Raw is what data.facts.raw.objects will have with these settings.
+// Raw returns which keys data.facts.raw.objects will have with these settings.
 func Raw(settings map[string]any) *facts.Shape {
 	return facts.ShapeOf(slices.Collect(maps.Keys(settings))...)
 }

@@ -13,16 +13,16 @@ import (
 // lookback is how old a value may be.
 const lookback = time.Minute
 
-// Collector asks one Prometheus, or whatever speaks its API; or the exporter of every pod.
+// Collector queries one server with the API of Prometheus, or reads the exporter of every pod.
 type Collector struct {
 	settings *Settings
 	invalid  error
 	web      *web.Client
 }
 
-// Kind makes collectors. What Prometheus or the exporters want to see is in the folder <dir>/<namespace>/<application>:
-// username and password, or token, and ca.crt, with which exporters are asked over https. An empty dir means that they
-// want nothing.
+// Kind returns the constructor of this collector.
+// The credentials are in the folder <dir>/<namespace>/<application>: username and password, or token, and ca.crt.
+// With ca.crt, exporters are read over https. An empty dir means no credentials.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		c := &Collector{web: web.New(collectorapi.Credentials(dir, a, settings), a.Namespace)}
@@ -34,19 +34,20 @@ func Kind(dir string) collectorapi.Kind {
 // Close frees the connections.
 func (c *Collector) Close() { c.web.Close() }
 
-// Collect asks everything at the same time. It fails when the settings are wrong, and when Prometheus answers no query;
-// else what is not told is unknown.
+// Collect sends all requests at the same time. It fails if the settings are invalid, or if Prometheus answers no query.
+// Otherwise a missing value is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	switch {
 	case c.invalid != nil:
 		return nil, c.invalid
 	case c.settings.port != 0:
-		return c.askPods(ctx, s, now), nil
+		return c.scrapePods(ctx, s, now), nil
 	}
-	return c.askServer(ctx, s, now)
+	return c.queryServer(ctx, s, now)
 }
 
-// memberOf makes a member of the value that each field has.
+// memberOf returns a member with the value of each configured field.
+// A boolean is true unless its value is 0, and an error makes the field unknown.
 func memberOf(fields map[string]string, value func(field string) (float64, error)) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
 	for field := range fields {

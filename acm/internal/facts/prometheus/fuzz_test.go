@@ -19,17 +19,17 @@ func FuzzPage(f *testing.F) {
 		if err != nil {
 			return
 		}
-		wanted, kept := linesOf(map[string]*series{selector: s}), ""
+		wanted, kept := lineFilterFor(map[string]*series{selector: s}), ""
 		for line := range strings.Lines(text) {
 			if wanted([]byte(line)) {
 				kept += line
 			}
 		}
-		p, err := parse(strings.NewReader(kept), model.UTF8Validation)
+		p, err := parseTextFormat(strings.NewReader(kept), model.UTF8Validation)
 		if err != nil {
 			return
 		}
-		if number, err := p.value(s, time.Unix(0, 0)); err == nil {
+		if number, err := p.selectValue(s, time.Unix(0, 0)); err == nil {
 			_, err = json.Marshal(number)
 			require.NoError(t, err)
 		}

@@ -11,9 +11,8 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// Doubts says what Prometheus would refuse of the queries, each with its path below the settings, and which
-// placeholders stay as they are. They refuse no bundle: other servers with the same API know more than PromQL, as
-// VictoriaMetrics does.
+// Doubts returns warnings, each with its path in the settings, about queries that Prometheus would refuse and placeholders that will not
+// be replaced. They are not errors, since other servers with the same API accept more than PromQL, as VictoriaMetrics does.
 func Doubts(settings map[string]any) (doubts []string) {
 	s, err := Parse(settings, decision.ApplicationRef{Namespace: "default", Name: "app"})
 	if err != nil {
@@ -25,7 +24,8 @@ func Doubts(settings map[string]any) (doubts []string) {
 		queries map[string]string
 	}{{"members", s.Members}, {"raw", s.Raw}, {"lists", s.Lists}} {
 		for _, name := range slices.Sorted(maps.Keys(part.queries)) {
-			at, query := part.name+"."+name, part.queries[name]
+			at := part.name + "." + name
+			query := part.queries[name]
 			doubts = append(doubts, collect.Placeholders(at, query)...)
 			if s.port != 0 {
 				continue // Parse has read it as a selector.

@@ -14,45 +14,45 @@ type result struct {
 	err     error
 }
 
-// sample is one value and whose it is.
+// sample is one value with its labels.
 type sample struct {
 	Labels map[string]string `json:"metric"`
 	// Value is nil for a native histogram, which comes under "histogram" instead (Prometheus' HTTP API, "Native
 	// histograms").
-	Value *value `json:"value"`
+	Value *sampleValue `json:"value"`
 }
 
-// number is the value, if anybody could compare it.
-func (s sample) number() (float64, error) {
+// finiteValue returns the sample's value. It fails for a native histogram, NaN or an infinity, which rules cannot compare.
+func (s sample) finiteValue() (float64, error) {
 	if s.Value == nil {
 		return 0, errors.New("the value is a native histogram; write for example histogram_quantile(0.99, ...) or histogram_count(...)")
 	}
-	return float64(*s.Value), s.Value.usable()
+	return float64(*s.Value), s.Value.checkFinite()
 }
 
-// value comes as [time, "text"]. NaN and infinities are no values that anybody could compare.
-type value float64
+// sampleValue is a number that the API sends as [time, "text"].
+type sampleValue float64
 
 // UnmarshalJSON reads the pair.
-func (v *value) UnmarshalJSON(text []byte) error {
+func (v *sampleValue) UnmarshalJSON(text []byte) error {
 	var pair [2]any
 	if err := json.Unmarshal(text, &pair); err != nil {
 		return err
 	}
 	number, err := strconv.ParseFloat(fmt.Sprint(pair[1]), 64)
-	*v = value(number)
+	*v = sampleValue(number)
 	return err
 }
 
-func (v value) usable() error {
+func (v sampleValue) checkFinite() error {
 	if math.IsNaN(float64(v)) || math.IsInf(float64(v), 0) {
 		return fmt.Errorf("the value is %v", float64(v))
 	}
 	return nil
 }
 
-// of is the value for one pod.
-func (r *result) of(pod string) (float64, error) {
+// valueForPod returns the value of the one sample whose label pod names the pod.
+func (r *result) valueForPod(pod string) (float64, error) {
 	if r.err != nil {
 		return 0, r.err
 	}
@@ -66,20 +66,21 @@ func (r *result) of(pod string) (float64, error) {
 	case 0:
 		return 0, errors.New("the query gives no value with the label pod for it")
 	case 1:
-		return found[0].number()
+		return found[0].finiteValue()
 	}
 	return 0, fmt.Errorf("the query gives %d values for it; write sum by (pod) (...)", len(found))
 }
 
+// rawOf returns the raw facts by name, with the reasons for failed queries under "unknown".
 func rawOf(results map[string]*result) map[string]any {
 	raw, unknown := map[string]any{}, map[string]any{}
 	for name, r := range results {
-		told, err := r.raw()
+		fact, err := r.rawFact()
 		if err != nil {
 			unknown[name] = err.Error()
 			continue
 		}
-		raw[name] = told
+		raw[name] = fact
 	}
 	if len(unknown) > 0 {
 		raw["unknown"] = unknown
@@ -87,14 +88,14 @@ func rawOf(results map[string]*result) map[string]any {
 	return raw
 }
 
-// raw is a number when there is one value without labels, else a list.
-func (r *result) raw() (any, error) {
+// rawFact returns a number if the result is one value without labels, and otherwise a list of rows. An empty result is an error.
+func (r *result) rawFact() (any, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
 	rows := []any{}
 	for _, s := range r.samples {
-		number, err := s.number()
+		number, err := s.finiteValue()
 		if err != nil {
 			return nil, err
 		}

@@ -13,19 +13,20 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// series is what a selector such as redis_up{role="master"} names. Other labels may be anything.
+// series is a parsed selector, such as redis_up{role="master"}. Labels that it does not name may have any value.
 type series struct {
 	selector, name string
 	labels         map[string]string
 }
 
-// seriesOf reads a selector. With a value behind it, it is a line of the text format.
+// seriesOf parses a selector. It appends a value, so that the parser of the text format can read it as one line.
 func seriesOf(selector string) (*series, error) {
-	families, err := parse(strings.NewReader(selector+" 1\n"), model.LegacyValidation)
+	families, err := parseTextFormat(strings.NewReader(selector+" 1\n"), model.LegacyValidation)
 	if err == nil && !strings.Contains(selector, "\n") {
 		for name, family := range families {
 			// The parser also takes quoted names, and for a number at the end the value is a timestamp.
-			if m := family.GetMetric()[0]; m.TimestampMs == nil && strings.HasPrefix(selector, name) {
+			m := family.GetMetric()[0]
+			if m.TimestampMs == nil && strings.HasPrefix(selector, name) {
 				return &series{selector: selector, name: name, labels: labelsOf(m)}, nil
 			}
 		}
@@ -34,12 +35,12 @@ func seriesOf(selector string) (*series, error) {
 		`for rate() and other expressions ask a Prometheus server, with "url" in the settings instead of the port`)
 }
 
-// page is what an exporter tells of the wanted names.
-type page map[string]*dto.MetricFamily
+// metricFamilies are an exporter's metrics by name. Only those that the settings select are parsed.
+type metricFamilies map[string]*dto.MetricFamily
 
-// linesOf picks the lines that are wanted, since some exporters give tens of thousands. Without the types the
-// parser leaves buckets, sums and counts the series that they are.
-func linesOf(wanted map[string]*series) func(line []byte) bool {
+// lineFilterFor returns a filter for the lines of the wanted metrics, since some exporters give tens of thousands.
+// It drops the TYPE lines, so the parser keeps buckets, sums and counts as plain series.
+func lineFilterFor(wanted map[string]*series) func(line []byte) bool {
 	names := map[string]bool{}
 	for _, s := range wanted {
 		names[s.name] = true
@@ -51,7 +52,7 @@ func linesOf(wanted map[string]*series) func(line []byte) bool {
 	}
 }
 
-func parse(text io.Reader, names model.ValidationScheme) (page, error) {
+func parseTextFormat(text io.Reader, names model.ValidationScheme) (metricFamilies, error) {
 	parser := expfmt.NewTextParser(names)
 	return parser.TextToMetricFamilies(text)
 }
@@ -64,18 +65,18 @@ func labelsOf(m *dto.Metric) map[string]string {
 	return labels
 }
 
-func (p page) find(s *series) (found []*dto.Metric) {
+func (p metricFamilies) findMatching(s *series) (found []*dto.Metric) {
 	for _, m := range p[s.name].GetMetric() {
-		if s.fits(labelsOf(m)) {
+		if s.matchesLabels(labelsOf(m)) {
 			found = append(found, m)
 		}
 	}
 	return found
 }
 
-// value is the one that the series has.
-func (p page) value(s *series, now time.Time) (float64, error) {
-	found := p.find(s)
+// selectValue returns the value of the one series that the selector matches. It fails for none, and for several.
+func (p metricFamilies) selectValue(s *series, now time.Time) (float64, error) {
+	found := p.findMatching(s)
 	switch len(found) {
 	case 0:
 		return 0, fmt.Errorf("the exporter gives no %s", s.selector)
@@ -85,10 +86,10 @@ func (p page) value(s *series, now time.Time) (float64, error) {
 	return 0, fmt.Errorf("the exporter gives %d series %s; name more of their labels", len(found), s.selector)
 }
 
-// list has a row for each series that fits. It may be empty, as for a primary without replicas.
-func (p page) list(s *series, now time.Time) ([]any, error) {
+// selectList returns a row for each series that the selector matches. The list may be empty, as for a primary without replicas.
+func (p metricFamilies) selectList(s *series, now time.Time) ([]any, error) {
 	rows := []any{}
-	for _, m := range p.find(s) {
+	for _, m := range p.findMatching(s) {
 		number, err := numberOf(m, now)
 		if err != nil {
 			return nil, err
@@ -98,15 +99,17 @@ func (p page) list(s *series, now time.Time) ([]any, error) {
 	return rows, nil
 }
 
+// numberOf returns a metric's value. It fails if the value is older than lookback, or not finite.
 func numberOf(m *dto.Metric, now time.Time) (float64, error) {
-	if at := time.UnixMilli(m.GetTimestampMs()); m.TimestampMs != nil && now.Sub(at) > lookback {
+	at := time.UnixMilli(m.GetTimestampMs())
+	if m.TimestampMs != nil && now.Sub(at) > lookback {
 		return 0, fmt.Errorf("the value is of %s", at.UTC().Format(time.RFC3339))
 	}
 	number := m.GetUntyped().GetValue()
-	return number, value(number).usable()
+	return number, sampleValue(number).checkFinite()
 }
 
-func (s *series) fits(labels map[string]string) bool {
+func (s *series) matchesLabels(labels map[string]string) bool {
 	for name, text := range s.labels {
 		if labels[name] != text {
 			return false

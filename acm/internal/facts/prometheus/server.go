@@ -23,27 +23,28 @@ import (
 // queryTimeout bounds each query; they run at the same time.
 const queryTimeout = 3 * time.Second
 
-// askServer runs all queries. It fails when Prometheus answers none.
-func (c *Collector) askServer(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
+// queryServer runs all queries, and returns the facts. It fails if Prometheus answers none.
+func (c *Collector) queryServer(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	ctx, cancel := ask.Within(ctx, queryTimeout)
 	defer cancel()
 	members, raw := map[string]*result{}, map[string]*result{}
 	var asked recovery.Group
-	ask := func(queries map[string]string, results map[string]*result) {
+	startQueries := func(queries map[string]string, results map[string]*result) {
 		for name, query := range queries {
 			r := &result{}
 			results[name] = r
 			asked.Go(func() {
-				if r.samples, r.err = c.query(ctx, query, now); r.err != nil {
+				r.samples, r.err = c.runQuery(ctx, query, now)
+				if r.err != nil {
 					r.err = errors.New(bound.Reason(r.err))
 				}
 			})
 		}
 	}
-	ask(c.settings.Members, members)
-	ask(c.settings.Raw, raw)
+	startQueries(c.settings.Members, members)
+	startQueries(c.settings.Raw, raw)
 	asked.Wait()
-	if err := allFailed(members, raw); err != nil {
+	if err := errorIfAllFailed(members, raw); err != nil {
 		return nil, err
 	}
 	f := &facts.Facts{Replace: true, Raw: rawOf(raw)}
@@ -54,15 +55,15 @@ func (c *Collector) askServer(ctx context.Context, s *facts.Snapshot, now time.T
 				if decision.Unix(now)-pod.Since < lookback.Seconds() {
 					return 0, fmt.Errorf("the pod came or went less than %s ago, and the value may be of before", lookback)
 				}
-				return members[field].of(name)
+				return members[field].valueForPod(name)
 			})
 		}
 	}
 	return f, nil
 }
 
-// allFailed is the error of a Prometheus that answers no query at all.
-func allFailed(all ...map[string]*result) error {
+// errorIfAllFailed returns one of the errors if every query has failed, and otherwise nil.
+func errorIfAllFailed(all ...map[string]*result) error {
 	var last error
 	for _, results := range all {
 		for _, r := range results {
@@ -75,17 +76,17 @@ func allFailed(all ...map[string]*result) error {
 	return fmt.Errorf("asking Prometheus: %w", last)
 }
 
-func (c *Collector) query(ctx context.Context, query string, now time.Time) ([]sample, error) {
-	most := []string{model.Duration(lookback).String()}
+// runQuery runs one instant query, and returns its samples. An incomplete result is an error.
+func (c *Collector) runQuery(ctx context.Context, query string, now time.Time) ([]sample, error) {
+	maxAge := []string{model.Duration(lookback).String()}
 	parameters := url.Values{
 		"query": {query}, "time": {now.UTC().Format(time.RFC3339Nano)},
 		// The first is Prometheus' name for it, the second VictoriaMetrics' (-search.maxLookback). Each ignores the
 		// other.
-		"lookback_delta": most, "max_lookback": most,
+		"lookback_delta": maxAge, "max_lookback": maxAge,
 	}
 	var answer struct {
-		// Warnings of Prometheus: data is what could be collected in spite of errors, such as those of a store that did
-		// not answer.
+		// Warnings mean that the data is incomplete, for example because a store did not answer.
 		Warnings []string `json:"warnings"`
 		// Partial says the same in VictoriaMetrics' cluster version.
 		Partial bool `json:"isPartial"`

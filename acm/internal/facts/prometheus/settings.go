@@ -14,8 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
-// Settings are what the manifest says under collectors.prometheus.settings. In queries and selectors {namespace} and
-// {application} are replaced.
+// Settings are the manifest's collectors.prometheus.settings. In queries and selectors, {namespace} and {application} are replaced.
 type Settings struct {
 	// URL is that of a Prometheus server. Without it the manifest has to name the port of the pods' exporters.
 	URL string `json:"url"`
@@ -28,16 +27,15 @@ type Settings struct {
 	// Lists are selectors for exporters, by name. Each gives all the series that fit, with their labels.
 	Lists map[string]string `json:"lists"`
 
-	// port is that of the exporters, 0 when a server is asked. Series are by selector.
+	// port is the exporters' port, or 0 if a server is queried. series has the parsed form of each selector.
 	port   int
 	series map[string]*series
 }
 
-// fields of a member that a query can give, in order.
-var fields = []string{"caught_up", "connections", "healthy", "lag", "requests_per_second", "voter"}
+// memberFields are the fields of a member that a query can give, sorted.
+var memberFields = []string{"caught_up", "connections", "healthy", "lag", "requests_per_second", "voter"}
 
-// Parse reads settings as the manifest has them, with its port, for an application. Keys that it does not know are
-// refused.
+// Parse decodes and validates the manifest's settings, including the port, and fills in the application. It rejects unknown keys.
 func Parse(settings map[string]any, a decision.ApplicationRef) (*Settings, error) {
 	s := &Settings{port: collectorapi.Port(settings, 0), series: map[string]*series{}}
 	if err := collectorapi.Read(settings, s); err != nil {
@@ -50,8 +48,8 @@ func Parse(settings map[string]any, a decision.ApplicationRef) (*Settings, error
 		return nil, errors.New(`want queries under "members" or "raw"`)
 	}
 	for field := range s.Members {
-		if !slices.Contains(fields, field) {
-			return nil, fmt.Errorf("members.%s: no such field; known: %s", field, strings.Join(fields, ", "))
+		if !slices.Contains(memberFields, field) {
+			return nil, fmt.Errorf("members.%s: no such field; known: %s", field, strings.Join(memberFields, ", "))
 		}
 	}
 	for name := range s.Lists {
@@ -60,10 +58,10 @@ func Parse(settings map[string]any, a decision.ApplicationRef) (*Settings, error
 		}
 	}
 	fill := strings.NewReplacer("{application}", a.Name, "{namespace}", a.Namespace)
-	return s, cmp.Or(s.prepare("members", s.Members, fill), s.prepare("raw", s.Raw, fill), s.prepare("lists", s.Lists, fill))
+	return s, cmp.Or(s.prepareQueries("members", s.Members, fill), s.prepareQueries("raw", s.Raw, fill), s.prepareQueries("lists", s.Lists, fill))
 }
 
-// checkMode sees that either a server or the pods' exporters are asked.
+// checkMode checks that the settings name either a server or the exporters' port. For exporters, it sets the default path.
 func (s *Settings) checkMode() error {
 	const server, exporters = `"url": "http://prometheus.monitoring.svc:9090" in the settings to query a Prometheus server`, `"port": 9121 beside the settings to read the exporter of each pod`
 	switch {
@@ -83,14 +81,15 @@ func (s *Settings) checkMode() error {
 		return nil
 	}
 	u, err := url.Parse(s.URL)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return fmt.Errorf(`url: %q, want one such as "http://prometheus.monitoring.svc:9090"`, s.URL)
 	}
 	return nil
 }
 
-// prepare fills the application into queries, and reads those that are selectors.
-func (s *Settings) prepare(path string, queries map[string]string, fill *strings.Replacer) error {
+// prepareQueries replaces the placeholders in the queries, in place. For exporters, it also parses each query as a selector.
+func (s *Settings) prepareQueries(path string, queries map[string]string, fill *strings.Replacer) error {
 	for _, name := range slices.Sorted(maps.Keys(queries)) {
 		query := fill.Replace(queries[name])
 		queries[name] = query
@@ -106,36 +105,36 @@ func (s *Settings) prepare(path string, queries map[string]string, fill *strings
 	return nil
 }
 
-// Check says what is wrong with settings, which are those of any application.
+// Check returns an error if the settings are invalid for every application.
 func Check(settings map[string]any) error {
 	_, err := Parse(settings, decision.ApplicationRef{Namespace: "{namespace}", Name: "{application}"})
 	return err
 }
 
-// Member is which fields members will have with these settings.
+// Member returns which fields the members will have with these settings.
 func Member(settings map[string]any) *facts.Shape {
 	s, err := Parse(settings, decision.ApplicationRef{})
 	if err != nil {
 		return nil
 	}
-	return named(s.Members)
+	return shapeOfNames(s.Members)
 }
 
-func named(queries map[string]string) *facts.Shape {
+func shapeOfNames(queries map[string]string) *facts.Shape {
 	return facts.ShapeOf(slices.Collect(maps.Keys(queries))...)
 }
 
-// Raw is what data.facts.raw.prometheus will have with these settings.
+// Raw returns which keys data.facts.raw.prometheus will have with these settings.
 func Raw(settings map[string]any) *facts.Shape {
 	s, err := Parse(settings, decision.ApplicationRef{})
 	if err != nil {
 		return nil
 	}
-	told := named(s.Raw)
-	maps.Copy(told.Keys, named(s.Lists).Keys)
+	values := shapeOfNames(s.Raw)
+	maps.Copy(values.Keys, shapeOfNames(s.Lists).Keys)
 	if s.port == 0 {
-		told.Keys["unknown"] = nil
-		return told
+		values.Keys["unknown"] = nil
+		return values
 	}
-	return &facts.Shape{Keys: map[string]*facts.Shape{"unknown": nil}, Rows: told}
+	return &facts.Shape{Keys: map[string]*facts.Shape{"unknown": nil}, Rows: values}
 }

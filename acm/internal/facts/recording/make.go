@@ -33,17 +33,19 @@ const maxBytes = 400 << 10
 // emptyLines are what is left of the metrics that no setting names.
 var emptyLines = regexp.MustCompile(`\n\n+`)
 
-// Make collects once, and keeps the answers.
+// Make runs the collectors http and prometheus once, and returns a recording of the HTTP answers.
 func Make(
 	ctx context.Context, kinds map[string]collectorapi.Kind, clk clock.PassiveClock, a decision.ApplicationRef, m contract.Manifest, pods map[string]*facts.Pod,
 ) (*Recording, error) {
-	if m = overHTTP(m); len(m.Collectors) == 0 {
+	m = withOnlyHTTPCollectors(m)
+	if len(m.Collectors) == 0 {
 		return nil, errors.New("it has neither the collector http nor prometheus; add one to a Policy's spec.collectors")
 	}
 	r := &Recording{Time: clk.Now().Unix(), Namespace: a.Namespace, Application: a.Name, Pods: map[string]Pod{}, Answers: []Answer{}}
 	names := map[string]string{}
 	for name, p := range pods {
-		r.Pods[name], names[p.IP] = Pod{IP: p.IP, Ready: new(p.Ready), Groups: p.Groups}, name
+		r.Pods[name] = Pod{IP: p.IP, Ready: new(p.Ready), Groups: p.Groups}
+		names[p.IP] = name
 	}
 	var mu sync.Mutex
 	size := 0
@@ -55,7 +57,9 @@ func Make(
 		if size <= maxBytes {
 			answer := answerOf(address, names[address.Hostname()], status, body, err)
 			answer.Request = requestBody
-			r.Answers = append(slices.DeleteFunc(r.Answers, func(earlier Answer) bool { return inOrder(earlier, answer) == 0 }), answer)
+			// A repeated request replaces its earlier answer.
+			r.Answers = slices.DeleteFunc(r.Answers, func(earlier Answer) bool { return compareRequests(earlier, answer) == 0 })
+			r.Answers = append(r.Answers, answer)
 		}
 		return status, body, err
 	})
@@ -68,14 +72,16 @@ func Make(
 			return nil, errors.New("collector " + name + ": " + source.Error)
 		}
 	}
-	slices.SortFunc(r.Answers, inOrder)
+	slices.SortFunc(r.Answers, compareRequests)
 	return r, nil
 }
 
-func inOrder(a, b Answer) int {
+// compareRequests orders answers by their requests. It returns 0 for answers to the same request.
+func compareRequests(a, b Answer) int {
 	return cmp.Or(strings.Compare(a.URL, b.URL), strings.Compare(a.Pod, b.Pod), strings.Compare(a.Path, b.Path), a.Port-b.Port, bytes.Compare(a.Request, b.Request))
 }
 
+// answerOf returns the record of one response or error. pod is empty if the address is no pod's.
 func answerOf(address *url.URL, pod string, status int, body []byte, err error) Answer {
 	a := Answer{URL: address.String()}
 	if pod != "" {

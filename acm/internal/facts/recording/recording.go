@@ -28,15 +28,16 @@ type Recording struct {
 	Answers []Answer       `json:"answers"`
 }
 
-// Pod is what Kubernetes said.
+// Pod is a pod's state in Kubernetes at the time of the recording.
 type Pod struct {
 	IP string `json:"ip,omitempty"`
-	// Ready is by default whether it has an answer.
+	// Ready defaults to whether the pod has an answer.
 	Ready  *bool             `json:"ready,omitempty"`
 	Groups map[string]string `json:"groups,omitempty"`
 }
 
-// Answer is that of a Pod for a Path, or that of a URL. Without a Pod, every pod of Pods or of other answers that has none of its own gives it.
+// Answer is the response of a Pod to a Path, or that of a URL.
+// An answer with a Path and no Pod applies to every pod that has none of its own, among those in Pods or in other answers.
 type Answer struct {
 	Pod  string `json:"pod,omitempty"`
 	Path string `json:"path,omitempty"`
@@ -67,22 +68,25 @@ func Parse(document any) (*Recording, error) {
 		return nil, fmt.Errorf("answers: missing; want a list such as [{pod: db-0, path: /status, body: {ok: true}}]")
 	}
 	for i, a := range r.Answers {
-		if (a.URL == "") == (a.Path == "") || a.URL != "" && a.Pod != "" || a.Body != nil && a.Text != "" {
+		hasOneAddress := (a.URL == "") != (a.Path == "")
+		hasURLAndPod := a.URL != "" && a.Pod != ""
+		hasBodyAndText := a.Body != nil && a.Text != ""
+		if !hasOneAddress || hasURLAndPod || hasBodyAndText {
 			return nil, fmt.Errorf("answers[%d]: want pod and path, or url; and body or text, not both", i)
 		}
 	}
 	return r, nil
 }
 
-// overHTTP is the manifest with only the collectors that a recording covers.
-func overHTTP(m contract.Manifest) contract.Manifest {
+// withOnlyHTTPCollectors returns the manifest with only the collectors that a recording covers.
+func withOnlyHTTPCollectors(m contract.Manifest) contract.Manifest {
 	m.Collectors = maps.Clone(m.Collectors)
 	maps.DeleteFunc(m.Collectors, func(name string, _ contract.CollectorSpec) bool { return name != "http" && name != "prometheus" })
 	return m
 }
 
-// isFor reports whether the answer fits a request's body. An answer without a Request fits every body, unless exact is set.
-func (a Answer) isFor(requestBody []byte, exact bool) bool {
+// matchesBody reports whether the answer fits a request's body. An answer without a Request fits every body, unless exact is set.
+func (a Answer) matchesBody(requestBody []byte, exact bool) bool {
 	if a.Request == nil {
 		return !exact || requestBody == nil
 	}
@@ -91,8 +95,9 @@ func (a Answer) isFor(requestBody []byte, exact bool) bool {
 	return bothJSON && reflect.DeepEqual(recorded, sent)
 }
 
-// readable is an address as a person would write it. A query's time differs in each collection.
-func readable(address string) string {
+// normalizeURL returns an address without escapes, as a person would write it.
+// It drops the parameter time, which differs in each collection.
+func normalizeURL(address string) string {
 	path, query, _ := strings.Cut(address, "?")
 	var kept []string
 	for pair := range strings.SplitSeq(query, "&") {

@@ -11,7 +11,7 @@ import (
 // WhyUnknown returns the collectors' reasons for the facts that they cannot make of the recording, each after the fact's path.
 // Pods that are down have no answer to map, and are left out.
 func (r Recording) WhyUnknown(ctx context.Context, m contract.Manifest) ([]string, error) {
-	seen, _, err := r.collect(ctx, m)
+	seen, _, err := r.replayCollectors(ctx, m)
 	if err != nil {
 		return nil, err
 	}
