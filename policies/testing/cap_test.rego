@@ -36,14 +36,14 @@ needs_room if {
 # METADATA
 # title: Which caps are spent
 # description: That of the pod's set, and that of the application.
-spent := [sprintf("%d of %s's pods are unavailable or in flight, %d allowed", [count(cap.others), cap.of, cap.limit]) |
+spent := [sprintf("%s (%d of %d)", [cap.of, count(cap.others), cap.limit]) |
 	some cap in [
 		{
-			"of": sprintf("set %s", [input.operation.set]),
+			"of": sprintf("maxUnavailable reached for %s", [input.operation.set]),
 			"limit": input.application.sets[input.operation.set].max_unavailable,
 			"others": {other | some other in others_away; other[0] == input.operation.set},
 		},
-		{"of": "the application", "limit": input.application.max_unavailable, "others": others_away},
+		{"of": "applicationMaxUnavailable reached", "limit": input.application.max_unavailable, "others": others_away},
 	]
 	count(cap.others) >= cap.limit
 ]

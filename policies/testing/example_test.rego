@@ -38,7 +38,7 @@ test_the_contracts_example_is_judged_as_told if {
 		"2 of 3 pods would be down, 1 allowed; down or going down: etcd-2",
 		"not caught up: etcd-2",
 		"1 of 3 voters would be up, 2 needed",
-		"1 of set etcd's pods are unavailable or in flight, 1 allowed",
+		"maxUnavailable reached for etcd (1 of 1)",
 	}
 }
 

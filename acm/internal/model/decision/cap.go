@@ -59,11 +59,11 @@ func (b Budget) Blocks(i *Instance) (why string, first bool) {
 			continue
 		}
 		if r.fullMessage == "" {
-			what := "the application"
+			what := "applicationMaxUnavailable reached"
 			if set != "" {
-				what = "set " + set
+				what = "maxUnavailable reached for " + set
 			}
-			r.fullMessage = fmt.Sprintf("%d of %s's pods are unavailable or in flight, %d allowed", len(r.taken), what, r.limit)
+			r.fullMessage = fmt.Sprintf("%s (%d of %d)", what, len(r.taken), r.limit)
 		}
 		first = !r.reported
 		r.reported = true

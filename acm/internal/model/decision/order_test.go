@@ -134,9 +134,9 @@ func TestTheBudgetAddsApprovalsToTheOperatorsCount(t *testing.T) {
 	require.True(t, first)
 	why, first = b.Blocks(of("a", "z"))
 	require.False(t, first)
-	require.Contains(t, why, "1 of set a's pods")
+	require.Contains(t, why, "maxUnavailable reached for a (1 of 1)")
 	why, _ = b.Blocks(of("b", "z"))
-	require.Contains(t, why, "2 of the application's pods")
+	require.Contains(t, why, "applicationMaxUnavailable reached (2 of 2)")
 }
 
 func TestAnApplicationDoesNotBeginAnewBesidePodsThatAreToGo(t *testing.T) {
