@@ -132,7 +132,7 @@ func TestNoPodIsAskedOnceItsAddressMayBeAnothers(t *testing.T) {
 	b.clock.Step(maxAddressAge + time.Second)
 	b.app.Configure(declaring(nil, "x"))
 	wait.For(t, "the collector's report", func() bool { return b.app.Snapshot().Collectors()["x"] != nil })
-	require.Contains(t, b.app.Snapshot().Collectors()["x"].Error, "has not heard from Kubernetes")
+	require.Contains(t, b.app.Snapshot().Collectors()["x"].Error, "has no recent update from the API server")
 	none(t, b.made)
 }
 
@@ -222,7 +222,7 @@ func TestACollectorThatPanicsHasFailedAndBeginsAnew(t *testing.T) {
 		b.finish(s, errBroken)
 		source := b.app.Snapshot().Collectors()["x"]
 		require.False(t, source.OK)
-		require.Equal(t, "a fault of this ACM, whose log says where: panic: oops", source.Error)
+		require.Equal(t, "internal error, see the ACM's log: panic: oops", source.Error)
 		require.True(t, s.closed.Load())
 		pause *= 2
 		b.pass(pause - time.Millisecond)

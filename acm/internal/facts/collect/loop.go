@@ -124,13 +124,13 @@ func (l *loop) tryCollect(ctx context.Context, began time.Time, mayRepeat bool) 
 	defer recovery.Catch(func(p *recovery.Panic) {
 		l.logPanic(p)
 		l.closeCollector()
-		err = fmt.Errorf("a fault of this ACM, whose log says where: %w", p)
+		err = fmt.Errorf("internal error, see the ACM's log: %w", p)
 	})
 	pods := l.store.Snapshot() // the credentials are for these pods, and not for one that appears meanwhile
 	kubernetes := pods.Collectors()[facts.Kubernetes]
 	if kubernetes.Delivered() && decision.Unix(began)-kubernetes.AsOf > maxAddressAge.Seconds() {
 		l.closeCollector()
-		return errors.New("the ACM has not heard from Kubernetes lately, so the pods' addresses may be others' by now")
+		return errors.New("the ACM has no recent update from the API server, so it does not query the pods: their IP addresses may have been reused")
 	}
 	settings, shown, err := withCredentials(ctx, l.team, l.ref, l.name, pods, l.spec.Settings)
 	if err != nil || !shown.Same(l.credentials) {

@@ -81,7 +81,7 @@ func TestEachPodIsMappedOntoItsMember(t *testing.T) {
 	require.False(t, *f.Members["refuses"].CaughtUp)
 	require.Contains(t, f.Members["odd"].Unknown["healthy"], "mapping the answer")
 	half := f.Members["half"]
-	require.Equal(t, "the answer does not tell", half.Unknown["lag"])
+	require.Equal(t, "missing or null in the answer", half.Unknown["lag"])
 	require.Contains(t, half.Unknown["healthy"], "cannot unmarshal string")
 	require.Contains(t, half.Unknown["role"], `"boss", want one of`)
 	require.Empty(t, half.Role)

@@ -52,7 +52,7 @@ func compareStrictly(_ any, arguments []any) any {
 	operator, left, right := arguments[0], arguments[1], arguments[2]
 	kind := gojq.TypeOf(left)
 	if left == nil || right == nil || kind != gojq.TypeOf(right) {
-		return fmt.Errorf("%s %s %s compares %s with %s; say what counts when it is not told, such as (.lag != null and .lag < 5)",
+		return fmt.Errorf("%s %s %s compares %s with %s; handle a missing value, as in (.lag != null and .lag < 5)",
 			gojq.Preview(left), operator, gojq.Preview(right), kind, gojq.TypeOf(right))
 	}
 	order := gojq.Compare(left, right)

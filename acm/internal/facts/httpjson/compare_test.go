@@ -35,7 +35,7 @@ func TestWhatIsNotToldIsLessThanNothing(t *testing.T) {
 	} {
 		for _, answer := range []string{`{}`, `{"lag": null}`} {
 			_, err := mapped(t, program, answer)
-			require.ErrorContains(t, err, "say what counts when it is not told, such as (.lag != null and .lag < 5)", program)
+			require.ErrorContains(t, err, "handle a missing value, as in (.lag != null and .lag < 5)", program)
 		}
 		_, err := mapped(t, program, `{"lag": 1}`)
 		require.NoError(t, err, program)
@@ -58,8 +58,8 @@ func TestWhatIsToldIsComparedAsInJQ(t *testing.T) {
 func TestAShardThatIsHalfToldLeavesAllUnknown(t *testing.T) {
 	for answer, why := range map[string]string{
 		`{"a": {"leader": null, "replicas": ["db-0"], "in_sync": ["db-0"], "min_in_sync": 1}}`: "",
-		`{"a": {"leader": "db-0", "replicas": ["db-0"], "in_sync": ["db-0"]}}`:                 "min_in_sync: the answer does not tell",
-		`{"a": {"replicas": ["db-0", null], "in_sync": [], "min_in_sync": 1}}`:                 "replicas: the answer does not tell",
+		`{"a": {"leader": "db-0", "replicas": ["db-0"], "in_sync": ["db-0"]}}`:                 "min_in_sync: missing or null in the answer",
+		`{"a": {"replicas": ["db-0", null], "in_sync": [], "min_in_sync": 1}}`:                 "replicas: missing or null in the answer",
 	} {
 		url := answering(t, 200, answer)
 		c := Kind("")(db, map[string]any{"cluster": map[string]any{"url": url, "shards": "map_values({leader, replicas, in_sync, min_in_sync})"}})

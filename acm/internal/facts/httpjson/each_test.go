@@ -125,7 +125,7 @@ func TestMergedShards(t *testing.T) {
 		"a stopped pod is behind": {leads, "", `"in_sync":["db-0"]`},
 		"and may hold more":       {leads, "", `"unknown":{"shards":"Kubernetes does not run the pod"}`},
 		"a pod that fails":        {leads, "no JSON", `[null,`},
-		"a null":                  {leads, `{"in_sync": null}`, "shard s: in_sync: the answer does not tell"},
+		"a null":                  {leads, `{"in_sync": null}`, "shard s: in_sync: missing or null in the answer"},
 	} {
 		t.Run(name, func(t *testing.T) { require.Contains(t, factsOf(t, merged, c.first, c.second), c.want) })
 	}

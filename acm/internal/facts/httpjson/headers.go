@@ -35,7 +35,7 @@ func (h Headers) placeholderWarnings(at string) (doubts []string) {
 	for _, name := range slices.Sorted(maps.Keys(h)) {
 		for _, found := range wordInBraces.FindAllString(h[name], -1) {
 			if !web.HasSecret(found) {
-				doubts = append(doubts, fmt.Sprintf("%s.headers.%s: %s stays as it is; a header knows {token} and {password}", at, name, found))
+				doubts = append(doubts, fmt.Sprintf("%s.headers.%s: %s stays as it is; only {token} and {password} are replaced in a header", at, name, found))
 			}
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 )
 
-const notInAnswer = "the answer does not tell"
+const notInAnswer = "missing or null in the answer"
 
 // applyTo returns the first value that the mapping gives for an answer, or nil if it gives none. A team's mapping runs in a sandbox.
 func (m Mapping) applyTo(ctx context.Context, answer any, v variables) (any, error) {
@@ -137,7 +137,7 @@ func memberOf(value any) (*facts.Member, error) {
 		case err == nil && m.Role != "" && !slices.Contains(roles, m.Role):
 			err = fmt.Errorf("%q, want one of %v", m.Role, roles)
 		case field == "unknown":
-			err = errors.New("it is for reasons; leave out what is not known")
+			err = errors.New("a mapping cannot set the field unknown; leave out the fields that are not known")
 		}
 		switch {
 		case given == nil && field == "disk_error": // most members have none

@@ -34,7 +34,7 @@ const (
 var (
 	errNotListed = errors.New("not listed yet")
 	errBroken    = errors.New("the watch has ended too early and is being renewed")
-	errSilent    = fmt.Errorf("the watch did not end within %s, as it was asked to; is there a proxy that holds watches back? It is being renewed", WatchTimeout+WatchGracePeriod)
+	errSilent    = fmt.Errorf("the watch did not end within %s, as it was asked to; a proxy may be buffering watches. The ACM starts a new watch", WatchTimeout+WatchGracePeriod)
 	// errNoStream makes client-go list in pages.
 	errNoStream = errors.New("the streamed list did not end")
 )
@@ -307,6 +307,6 @@ func (s *chainedWatch) handleTimeout() (canContinue bool) {
 	s.state.mu.Lock()
 	s.state.paged[s.resource] = true
 	s.state.mu.Unlock()
-	s.state.setProblem(s.resource, fmt.Errorf("the list did not end within %s; is there a proxy that holds watches back? It is asked for in pages now", SyncLimit))
+	s.state.setProblem(s.resource, fmt.Errorf("the list did not end within %s; a proxy may be buffering watches. The ACM now lists in pages", SyncLimit))
 	return false
 }

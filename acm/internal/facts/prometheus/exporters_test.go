@@ -86,7 +86,7 @@ func TestAnOddPageLeavesTheFieldUnknownWithItsReason(t *testing.T) {
 		"lag_count{role=\"a\",db=\"1\"} 1\nlag_count{db=\"2\",role=\"a\"} 1\n": `the exporter gives 2 series lag_count{role="a"}; name more of their labels`,
 		"lag_count{role=\"a\"} NaN\n":                                          "the value is NaN",
 		"lag_count{role=\"a\"} +Inf\n":                                         "the value is +Inf",
-		"lag_count{role=\"a\"} 1 1764547100000\n":                              "the value is of 2025-11-30T23:58:20Z",
+		"lag_count{role=\"a\"} 1 1764547100000\n":                              "the value is too old: its timestamp is 2025-11-30T23:58:20Z",
 		"# more\n\nlag_count{role=\"a\" 1\n":                                   "reading /metrics: text format parsing error in line 3: ",
 		"lag_count{role=\"a\"} 1":                                              "unexpected end of input stream",
 		// Types that the parser does not know, and lines of others that it could not read, are no obstacle.

@@ -64,11 +64,11 @@ func (r *result) valueForPod(pod string) (float64, error) {
 	}
 	switch len(found) {
 	case 0:
-		return 0, errors.New("the query gives no value with the label pod for it")
+		return 0, errors.New("the query gives no value whose label pod names this pod")
 	case 1:
 		return found[0].finiteValue()
 	}
-	return 0, fmt.Errorf("the query gives %d values for it; write sum by (pod) (...)", len(found))
+	return 0, fmt.Errorf("the query gives %d values for this pod; write sum by (pod) (...)", len(found))
 }
 
 // rawOf returns the raw facts by name, with the reasons for failed queries under "unknown".

@@ -103,7 +103,7 @@ func (p metricFamilies) selectList(s *series, now time.Time) ([]any, error) {
 func numberOf(m *dto.Metric, now time.Time) (float64, error) {
 	at := time.UnixMilli(m.GetTimestampMs())
 	if m.TimestampMs != nil && now.Sub(at) > lookback {
-		return 0, fmt.Errorf("the value is of %s", at.UTC().Format(time.RFC3339))
+		return 0, fmt.Errorf("the value is too old: its timestamp is %s", at.UTC().Format(time.RFC3339))
 	}
 	number := m.GetUntyped().GetValue()
 	return number, sampleValue(number).checkFinite()

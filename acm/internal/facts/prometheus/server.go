@@ -53,7 +53,7 @@ func (c *Collector) queryServer(ctx context.Context, s *facts.Snapshot, now time
 		for name, pod := range s.Pods().All() {
 			f.Members[name] = memberOf(c.settings.Members, func(field string) (float64, error) {
 				if decision.Unix(now)-pod.Since < lookback.Seconds() {
-					return 0, fmt.Errorf("the pod came or went less than %s ago, and the value may be of before", lookback)
+					return 0, fmt.Errorf("the pod's availability changed less than %s ago, and the value may be older than that", lookback)
 				}
 				return members[field].valueForPod(name)
 			})

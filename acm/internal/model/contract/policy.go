@@ -52,9 +52,9 @@ func (m Manifest) Differs(had Manifest) string {
 	wants, has := slices.Sorted(maps.Keys(m.Collectors)), slices.Sorted(maps.Keys(had.Collectors))
 	switch {
 	case !slices.Equal(wants, has):
-		return fmt.Sprintf("collected was %s, and this bundle wants %s", strings.Join(has, ", "), strings.Join(wants, ", "))
+		return fmt.Sprintf("the decision was made with the collectors %s, and this bundle needs %s", strings.Join(has, ", "), strings.Join(wants, ", "))
 	case len(m.Groups)+len(had.Groups) > 0 && !reflect.DeepEqual(m.Groups, had.Groups):
-		return "the manifest's groups were others"
+		return "the decision was made with other groups than this bundle's manifest declares"
 	}
 	return ""
 }

@@ -34,7 +34,7 @@ func (q *Question) RebuildRefusal(s *facts.Snapshot) *SystemError {
 			"%s is the primary, nothing fails over, and replicas would copy an empty primary; promote a replica and point the others at it first", op.Pod)}
 	case rejoins == rejoinsUnlessVoter && q.Target.Member != nil && isTrue(q.Target.Member.Voter):
 		return &SystemError{Code: CodeRebuildNotDeclared, Message: fmt.Sprintf(
-			"%s votes, and policy %s says only of other members that they rejoin empty; if yours do too, set checks.guard.rejoins_empty: always", op.Pod, q.Application.Policy)}
+			"%s votes, and policy %s lets only members without a vote rejoin with empty volumes; if your voters can too, set checks.guard.rejoins_empty: always", op.Pod, q.Application.Policy)}
 	case rejoins != rejoinsAlways && rejoins != rejoinsUnlessVoter:
 		return &SystemError{Code: CodeRebuildNotDeclared, Message: fmt.Sprintf(
 			"policy %s does not say that an empty member rejoins by itself; if yours do, set checks.guard.rejoins_empty: always", q.Application.Policy)}
