@@ -42,7 +42,7 @@ defer contains r if {
 	target_leads
 	r := {
 		"code": "cloudnative_pg.primary",
-		"message": sprintf("%s is the primary; CloudNativePG switches over once its node is cordoned and a replica on an open node is ready", [input.operation.pod]),
+		"message": sprintf("%s is the primary; CloudNativePG switches over once its node is cordoned and a replica on a schedulable node is ready", [input.operation.pod]),
 	}
 }
 
@@ -69,7 +69,7 @@ defer contains r if {
 defer contains r if {
 	some pod in replicas
 	not known(pod)
-	r := {"code": "cloudnative_pg.unknown", "subject": pod, "message": sprintf("no current metrics tell of %s", [pod])}
+	r := {"code": "cloudnative_pg.unknown", "subject": pod, "message": sprintf("there are no current metrics for %s", [pod])}
 }
 
 # METADATA

@@ -36,7 +36,7 @@ defer contains r if some r in acm.defer
 defer contains keeping_excluded(r) if {
 	input.target.goes_down == true
 	not no_data_is_missing
-	r := {"code": "elasticsearch.red", "message": "the cluster is red, or its health is not known; only what is down may go"}
+	r := {"code": "elasticsearch.red", "message": "the cluster is red, or its health is not known; only pods that are already down may go"}
 }
 
 # METADATA
@@ -54,7 +54,7 @@ defer contains keeping_excluded(r) if {
 	input.target.goes_down == true
 	copies := health.initializing_shards + health.delayed_unassigned_shards
 	copies > 0
-	r := {"code": "elasticsearch.recovering", "message": sprintf("copies of shards are being created or waited for: %d", [copies])}
+	r := {"code": "elasticsearch.recovering", "message": sprintf("shard copies that are initializing, or whose allocation is delayed: %d", [copies])}
 }
 
 # METADATA
@@ -77,7 +77,7 @@ defer contains keeping_excluded(r) if {
 	up < all
 	r := {
 		"code": "elasticsearch.one_master",
-		"message": sprintf("of %d nodes that may become master %d are up, and they go one at a time", [all, up]),
+		"message": sprintf("%d of %d master-eligible nodes are up; they go one at a time, so all must be up first", [up, all]),
 	}
 }
 
@@ -190,7 +190,7 @@ defer contains r if {
 	count(first) > 0
 	r := {
 		"code": "elasticsearch.last_master",
-		"message": sprintf("%s is the last node to be updated that may become master; still to go: %s", [input.operation.pod, concat(", ", first)]),
+		"message": sprintf("%s is the last master-eligible node to be updated; still to go: %s", [input.operation.pod, concat(", ", first)]),
 	}
 }
 
@@ -217,7 +217,7 @@ defer contains by_acm(r) if {
 	not excluded
 	r := {
 		"code": "elasticsearch.not_excluded",
-		"message": sprintf("%s may still be given shards; by hand: PUT _cluster/settings {\"persistent\": {%q: %q}}", [input.operation.pod, setting, name]),
+		"message": sprintf("%s is not excluded from shard allocation yet; by hand: PUT _cluster/settings {\"persistent\": {%q: %q}}", [input.operation.pod, setting, name]),
 		"need": exclusion,
 	}
 }

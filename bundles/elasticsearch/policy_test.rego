@@ -56,7 +56,7 @@ test_a_green_cluster_may_be_changed if {
 test_yellow_waits_for_copies_that_are_made if {
 	d := on("yellow_recovering", deploy("es-0"))
 	testing.expect(d, "defer", {"elasticsearch.recovering"})
-	{r.message | some r in d.reasons} == {"copies of shards are being created or waited for: 1"}
+	{r.message | some r in d.reasons} == {"shard copies that are initializing, or whose allocation is delayed: 1"}
 }
 
 test_the_last_copy_never_goes if {

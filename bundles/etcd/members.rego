@@ -127,7 +127,7 @@ defer contains r if {
 	count(before_it) > 0
 	r := {
 		"code": "etcd.one_at_a_time",
-		"message": sprintf("members come and go one at a time; first: %s", [concat(", ", before_it)]),
+		"message": sprintf("members are added and removed one at a time; waiting for: %s", [concat(", ", before_it)]),
 	}
 }
 
@@ -144,7 +144,7 @@ defer contains r if {
 	not returns
 	asked("member.add")
 	not list_known
-	r := {"code": "etcd.members_unknown", "message": "not known who is a member; no member gives a list"}
+	r := {"code": "etcd.members_unknown", "message": "the members are not known, since no member returns the member list"}
 }
 
 # METADATA
@@ -158,7 +158,7 @@ defer contains r if {
 	beginning
 	input.operation.joins == true
 	founded_by_others
-	r := {"code": "etcd.founding", "message": "the first members form the cluster; it is joined once one of them is available"}
+	r := {"code": "etcd.founding", "message": "the first members are forming the cluster; this pod joins once one of them is available"}
 }
 
 # METADATA

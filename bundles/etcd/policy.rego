@@ -62,7 +62,7 @@ defer contains r if {
 	not majority
 	r := {
 		"code": "etcd.membership_unknown",
-		"message": "the cluster has no majority that could say whether the member is removed",
+		"message": "not known whether the member has been removed, since the cluster has no quorum",
 	}
 }
 

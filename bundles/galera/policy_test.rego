@@ -136,7 +136,7 @@ test_the_others_join_it if {
 	every pod in ["db-0", "db-2"] {
 		d := on(killed, evict(pod))
 		testing.expect(d, "defer", {"galera.not_most_advanced"})
-		d.reasons[_].message == sprintf("db-1 begins the cluster at %s:148, and %s joins it", [history, pod])
+		d.reasons[_].message == sprintf("db-1 bootstraps the cluster at %s:148, and %s joins it", [history, pod])
 		order_on(killed, evict(pod)) == {}
 	}
 }
@@ -150,7 +150,7 @@ test_of_equal_ones_the_first_begins if {
 test_nobody_begins_before_all_have_told if {
 	d := on(seen("one_untold"), evict("db-1"))
 	testing.expect(d, "defer", {"galera.position_unknown"})
-	contains(d.reasons[_].message, "how far the data of db-2 is")
+	contains(d.reasons[_].message, "the position of db-2 is not known")
 	order_on(seen("one_untold"), evict("db-1")) == {}
 }
 

@@ -29,7 +29,7 @@ defer contains r if {
 	r := {
 		"code": "galera.position_unknown",
 		"message": sprintf(
-			"no member runs, and it is not known how far the data of %s is; if it is lost for good, set the annotation assent.dev/galera-bootstrap of the pod that is to begin to its position",
+			"no member runs, and the position of %s is not known; if its data is lost for good, annotate the pod that is to bootstrap the cluster with assent.dev/galera-bootstrap=<that pod's position>",
 			[concat(", ", untold)],
 		),
 	}
@@ -87,7 +87,7 @@ defer contains r if {
 	first != input.operation.pod
 	r := {
 		"code": "galera.not_most_advanced",
-		"message": sprintf("%s begins the cluster at %s, and %s joins it", [first, order, input.operation.pod]),
+		"message": sprintf("%s bootstraps the cluster at %s, and %s joins it", [first, order, input.operation.pod]),
 	}
 }
 
@@ -122,7 +122,7 @@ deny contains r if {
 	not input.application.bootstrapping == true
 	r := {
 		"code": "galera.no_data",
-		"message": "there has been a cluster and no member has data; restore a backup, or delete the set and start over",
+		"message": "the cluster has run before, but no member has data; restore a backup, or delete the set and start over",
 		"retry_after": 60,
 	}
 }

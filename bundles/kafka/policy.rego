@@ -93,7 +93,7 @@ defer contains r if {
 	partitions := data.facts.raw.kafka.complete[input.operation.pod]
 	r := {
 		"code": "kafka.complete_copy",
-		"message": sprintf("%s has complete copies of partitions that nobody leads (%v); it stays until it serves them again", [input.operation.pod, partitions]),
+		"message": sprintf("%s has complete copies of partitions without a leader (%v); it is not removed until it serves them again", [input.operation.pod, partitions]),
 	}
 }
 

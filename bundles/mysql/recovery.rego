@@ -38,7 +38,7 @@ defer contains r if {
 	r := {
 		"code": "mysql.position_unknown",
 		"message": sprintf(
-			"there is no group, and it is not known how far the data of %s is; if that is lost for good: kubectl annotate pod %s assent.dev/mysql-bootstrap=%s",
+			"there is no group, and the GTID position of %s is not known; if its data is lost for good: kubectl annotate pod %s assent.dev/mysql-bootstrap=%s",
 			[concat(", ", untold), input.operation.pod, object.get(data.facts.raw, ["mysql", "positions", input.operation.pod], "POSITION")],
 		),
 	}
@@ -56,7 +56,7 @@ defer contains r if {
 	data.facts.raw.mysql.first != input.operation.pod
 	r := {
 		"code": "mysql.not_most_advanced",
-		"message": sprintf("%s begins the group, and %s joins it", [data.facts.raw.mysql.first, input.operation.pod]),
+		"message": sprintf("%s bootstraps the group, and %s joins it", [data.facts.raw.mysql.first, input.operation.pod]),
 	}
 }
 
@@ -91,7 +91,7 @@ deny contains r if {
 	input.application.bootstrapping == false
 	r := {
 		"code": "mysql.no_data",
-		"message": "there has been a group and no member has data; restore a backup, or delete the set and start over",
+		"message": "the group has run before, but no member has data; restore a backup, or delete the set and start over",
 		"retry_after": 60,
 	}
 }

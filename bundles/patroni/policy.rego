@@ -58,7 +58,7 @@ defer contains r if {
 defer contains r if {
 	input.target.goes_down == true
 	data.facts.raw.patroni.failsafe == true
-	r := {"code": "patroni.failsafe", "message": "Patroni does not reach its store, and the leader stops if any member goes; mend the store first"}
+	r := {"code": "patroni.failsafe", "message": "Patroni cannot reach its DCS (failsafe mode), and the leader stops if any member goes; repair the DCS first"}
 }
 
 # METADATA

@@ -68,7 +68,7 @@ defer contains r if {
 	alarmed := data.facts.raw.rabbitmq.alarms
 	count(alarmed) > 0
 	not short
-	r := {"code": "rabbitmq.alarm", "message": sprintf("short of memory or disk, and first to go: %s", [concat(", ", alarmed)])}
+	r := {"code": "rabbitmq.alarm", "message": sprintf("nodes with a memory or disk alarm go first: %s", [concat(", ", alarmed)])}
 }
 
 # METADATA

@@ -64,7 +64,7 @@ defer contains r if {
 	count(moving) > 0
 	r := {
 		"code": "redis_cluster.slots_move",
-		"message": sprintf("slots move at %s; if nobody moves them anymore: redis-cli --cluster fix", [concat(", ", moving)]),
+		"message": sprintf("slots are migrating on %s; if the migration is stuck: redis-cli --cluster fix", [concat(", ", moving)]),
 	}
 }
 
@@ -99,7 +99,7 @@ defer contains r if {
 	r := {
 		"code": "redis_cluster.only_copy",
 		"message": sprintf(
-			"nobody else has slots %s; let another node follow %s first, or set checks.own.copies to 1",
+			"no other node has slots %s; give %s a replica first, or set checks.own.copies to 1",
 			[shard.name, input.operation.pod],
 		),
 	}

@@ -115,7 +115,7 @@ test_slots_that_move_stop_everything if {
 	d := on("slots_move", deploy(5))
 	testing.expect(d, "defer", {"redis_cluster.slots_move"})
 	some text in messages(d)
-	startswith(text, "slots move at redis-cluster-0, redis-cluster-1;")
+	startswith(text, "slots are migrating on redis-cluster-0, redis-cluster-1;")
 	testing.expect(on("slots_move", {"operation": {"type": "scale-out", "pod": name(6)}}), "defer", {"redis_cluster.slots_move"})
 }
 

@@ -49,7 +49,7 @@ defer contains r if {
 	count(masters) > 1
 	r := {
 		"code": "redis.two_masters",
-		"message": sprintf("%s take themselves for the master; the Sentinels make all but one of them replicas", [concat(" and ", masters)]),
+		"message": sprintf("%s each report that they are the master; the Sentinels make all but one of them replicas", [concat(" and ", masters)]),
 	}
 }
 

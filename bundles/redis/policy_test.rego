@@ -104,7 +104,7 @@ test_two_masters_stop_everything if {
 	}
 	count(two.facts.raw.redis.masters) == 2
 	some text in messages(on(two, deploy("redis-2")))
-	startswith(text, sprintf("%s take themselves for the master", [concat(" and ", two.facts.raw.redis.masters)]))
+	startswith(text, sprintf("%s each report that they are the master", [concat(" and ", two.facts.raw.redis.masters)]))
 }
 
 test_who_leads_is_what_the_sentinels_say if {

@@ -117,7 +117,7 @@ defer contains r if {
 	r := {
 		"code": "zookeeper.counted_majority",
 		"message": sprintf(
-			"%d of the leader's %d voters might be left in step, which is no majority; add conf to 4lw.commands.whitelist to see who they are",
+			"%d of the leader's %d voters might be left in sync, which is no majority; add conf to 4lw.commands.whitelist to see who they are",
 			[left, counted.voters],
 		),
 	}

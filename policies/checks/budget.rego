@@ -105,7 +105,7 @@ defer contains r if {
 	not input.target.goes_down == false
 	r := {
 		"code": "budget.unknown",
-		"message": sprintf("not known in which %s this pod is, so its budget is not known either", [grouping]),
+		"message": sprintf("not known in which %s this pod is, so checks.budget cannot be applied", [grouping]),
 	}
 }
 

@@ -77,7 +77,7 @@ defer contains r if {
 	r := {
 		"code": "guard.wide_fault",
 		"message": sprintf(
-			"%d%s pods are unexpectedly down, unhealthy or unknown, which is a wide fault from %d on: %s%s",
+			"%d%s pods are unexpectedly down, unhealthy or unknown, and %d or more count as a wide fault: %s%s",
 			[input.totals.unexpected.count, of_all, most, concat(", ", input.totals.unexpected.examples), way_out],
 		),
 	}
@@ -244,7 +244,7 @@ defer contains r if {
 	input.totals.down.count == input.totals.pods
 	r := {
 		"code": "guard.wide_fault",
-		"message": sprintf("no pod of the application is up; the PVCs of %s are deleted once one is", [input.operation.pod]),
+		"message": sprintf("no pod of the application is up; the PVCs of %s are deleted once a pod is up", [input.operation.pod]),
 	}
 }
 
@@ -358,7 +358,7 @@ of_all := sprintf(" of %d", [input.totals.pods]) if input.operation.type != "sca
 # description: Nobody repairs it as long as no set wants it.
 default way_out := ""
 
-way_out := "; to have it repaired, scale out again; to give up what it holds, disable this check" if {
+way_out := "; to repair this pod, scale out again; to give up its data, disable the check guard" if {
 	input.operation.type == "scale-in"
 	input.target.down == true
 }

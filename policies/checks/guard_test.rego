@@ -22,7 +22,7 @@ test_one_of_ten_is_no_wide_fault if testing.expect(ask(down([1])), "approve", se
 test_two_of_ten_are_a_wide_fault if {
 	d := ask(down([1, 2]))
 	testing.expect(d, "defer", {"guard.wide_fault"})
-	message(d) == "2 of 10 pods are unexpectedly down, unhealthy or unknown, which is a wide fault from 2 on: db-1, db-2"
+	message(d) == "2 of 10 pods are unexpectedly down, unhealthy or unknown, and 2 or more count as a wide fault: db-1, db-2"
 }
 
 test_one_pod_may_be_a_wide_fault if testing.expect(
@@ -175,8 +175,8 @@ test_who_is_not_wanted_anymore_may_have_what_nobody_else_has if {
 	d := testing.library(shrinks({"ready": false, "wanted": false}))
 	testing.expect(d, "defer", {"guard.wide_fault"})
 	message(d) == concat("", [
-		"3 pods are unexpectedly down, unhealthy or unknown, which is a wide fault from 2 on: db-2, db-3, db-4",
-		"; to have it repaired, scale out again; to give up what it holds, disable this check",
+		"3 pods are unexpectedly down, unhealthy or unknown, and 2 or more count as a wide fault: db-2, db-3, db-4",
+		"; to repair this pod, scale out again; to give up its data, disable the check guard",
 	])
 }
 
@@ -241,7 +241,7 @@ releases := object.union(object.remove(base, {"pods"}), {
 test_no_claim_is_deleted_while_nothing_is_up if {
 	d := testing.library(releases)
 	testing.expect(d, "defer", {"guard.wide_fault"})
-	message(d) == "no pod of the application is up; the PVCs of db-1 are deleted once one is"
+	message(d) == "no pod of the application is up; the PVCs of db-1 are deleted once a pod is up"
 }
 
 test_claims_are_deleted_once_a_pod_is_up if testing.expect(

@@ -96,7 +96,7 @@ defer contains r if {
 	input.election.in_progress == true
 	concerned
 	not repairable
-	r := object.union({"code": "leader.election", "message": "an election runs; nothing goes until there is a leader"}, patience)
+	r := object.union({"code": "leader.election", "message": "a leader election is in progress; pods wait until there is a leader"}, patience)
 }
 
 # METADATA
@@ -111,7 +111,7 @@ defer contains r if {
 	not input.election.leader
 	concerned
 	not repairable
-	r := object.union({"code": "leader.none", "message": "there is no leader; nothing goes until there is one"}, patience)
+	r := object.union({"code": "leader.none", "message": "there is no leader; pods wait until one is elected"}, patience)
 }
 
 # METADATA

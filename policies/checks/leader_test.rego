@@ -130,7 +130,7 @@ test_a_however_long_it_takes if testing.expect(
 test_a_nothing_goes_without_a_leader if {
 	d := ask({"election": {"in_progress": false, "since": testing.now - 1000}})
 	testing.expect(d, "defer", {"leader.none"})
-	message(d) == "there is no leader; nothing goes until there is one"
+	message(d) == "there is no leader; pods wait until one is elected"
 }
 
 test_a_nobody_joins_without_a_leader if {

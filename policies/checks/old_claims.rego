@@ -49,7 +49,7 @@ deny contains r if {
 	r := {
 		"code": "old_claims.outdated",
 		"message": sprintf(
-			"%s would start with the data of before it was scaled in, and the others have gone on without it; for an empty volume: kubectl delete pvc -n %s %s; if that data is wanted, name old_claims in assent.dev/break-glass",
+			"%s would start with outdated data, which a scale-in left on its PVCs; for an empty volume: kubectl delete pvc -n %s %s; to keep that data, name old_claims in assent.dev/break-glass",
 			[input.operation.pod, input.application.namespace, claims],
 		),
 		"retry_after": 30,

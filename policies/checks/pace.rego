@@ -67,7 +67,7 @@ defer contains r if {
 	count(input.in_flight) > 0
 	r := {
 		"code": "pace.soak",
-		"message": sprintf("steps under way: %d; the next pod goes %v seconds after the last of them", [
+		"message": sprintf("steps in flight: %d; the next pod goes %v seconds after the last of them", [
 			count(input.in_flight),
 			input.options.pace.soak_seconds,
 		]),
@@ -86,7 +86,7 @@ defer contains r if {
 	wait := spent
 	r := {
 		"code": "pace.rate",
-		"message": sprintf("%d pods were allowed to go within the last hour, and no more may", [input.options.pace.max_per_hour]),
+		"message": sprintf("%d pods were approved within the last hour, which is the limit of checks.pace.max_per_hour", [input.options.pace.max_per_hour]),
 		"retry_after": wait,
 	}
 }
@@ -107,7 +107,7 @@ defer contains r if {
 	wait > 0
 	r := {
 		"code": "pace.unknown",
-		"message": sprintf("approvals are known for the last %v seconds only, and the limit is for an hour", [floor(3600 - wait)]),
+		"message": sprintf("approvals are known for the last %v seconds only, and checks.pace.max_per_hour needs a full hour", [floor(3600 - wait)]),
 		"retry_after": wait,
 	}
 }
@@ -177,7 +177,7 @@ baked if input.now >= input.operation.canaries_done_at + input.options.pace.cana
 default baking := {}
 
 baking := {
-	"message": sprintf("the canaries are available, for %v of %v seconds", [
+	"message": sprintf("the canaries have been available for %v of %v seconds", [
 		floor(input.now - input.operation.canaries_done_at),
 		input.options.pace.canary_bake_seconds,
 	]),

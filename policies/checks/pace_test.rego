@@ -42,7 +42,7 @@ test_a_change_under_way_has_not_soaked if {
 	every step in [{"type": "deployment"}, {"type": "scale-out"}] {
 		d := ask(soak, {"in_flight": {"db-2": step}})
 		later(d, "pace.soak", 5)
-		message(d) == "steps under way: 1; the next pod goes 300 seconds after the last of them"
+		message(d) == "steps in flight: 1; the next pod goes 300 seconds after the last of them"
 	}
 	testing.expect(ask({"soak_seconds": 0}, {"in_flight": {"db-2": {"type": "deployment"}}}), "approve", set())
 	testing.expect(ask({"max_per_hour": 9}, {"in_flight": {"db-2": {"type": "deployment"}}}), "approve", set())
@@ -54,7 +54,7 @@ test_so_many_an_hour if {
 	two := {"max_per_hour": 2}
 	d := ask(two, approved([10, 3599, 3600]))
 	later(d, "pace.rate", 1)
-	message(d) == "2 pods were allowed to go within the last hour, and no more may"
+	message(d) == "2 pods were approved within the last hour, which is the limit of checks.pace.max_per_hour"
 	testing.expect(ask(two, approved([10, 3600, 3601])), "approve", set())
 	testing.expect(ask(two, approved([10])), "approve", set())
 	later(ask(two, approved([10, 20, 30])), "pace.rate", 3580)
@@ -65,7 +65,7 @@ short(age) := object.union(approved([10]), {"history": {"since": testing.now - a
 test_a_short_memory_is_unknown if {
 	d := ask({"max_per_hour": 2}, short(600))
 	later(d, "pace.unknown", 3000)
-	message(d) == "approvals are known for the last 600 seconds only, and the limit is for an hour"
+	message(d) == "approvals are known for the last 600 seconds only, and checks.pace.max_per_hour needs a full hour"
 	testing.expect(ask({"max_per_hour": 2}, short(3600)), "approve", set())
 	later(ask({"max_per_hour": 1}, short(600)), "pace.rate", 3590)
 	testing.expect(ask(soak, short(600)), "approve", set())
@@ -78,7 +78,7 @@ available(seconds) := {"operation": {"canaries_done_at": testing.now - seconds}}
 test_canaries_bake if {
 	d := ask(bake, available(1790))
 	later(d, "pace.canary", 10)
-	message(d) == "the canaries are available, for 1790 of 1800 seconds"
+	message(d) == "the canaries have been available for 1790 of 1800 seconds"
 	testing.expect(ask(bake, available(1800)), "approve", set())
 	later(ask({"canary_bake_seconds": 100000}, available(0)), "pace.canary", 86400)
 }

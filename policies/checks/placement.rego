@@ -38,7 +38,7 @@ defer contains r if {
 	r := {
 		"code": "placement.together",
 		"message": sprintf(
-			"%s shares %s %s with other copies (%s); keep it from there and delete it, so that it comes back elsewhere",
+			"%s shares %s %s with other copies (%s); stop it from being scheduled there, then delete the pod so that it is recreated elsewhere",
 			[input.operation.counterpart, apart, place, concat("; ", shared)],
 		),
 	}

@@ -187,7 +187,7 @@ defer contains r if {
 	wait > 0
 	r := {
 		"code": "primary.last",
-		"message": sprintf("%s is the primary and goes last; its replicas get a moment to ask", [input.operation.pod]),
+		"message": sprintf("%s is the primary and goes last; it waits a moment in case its replicas are updated or evicted too", [input.operation.pod]),
 		"retry_after": min([86400, wait]),
 	}
 }

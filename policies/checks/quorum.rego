@@ -84,7 +84,7 @@ missed_majority := needed if {
 # description: Two voters can never spare one.
 default way_out := ""
 
-way_out := "; all are up, so this takes one voter more" if {
+way_out := "; all voters are up, so add one more voter first" if {
 	input.target.quorum.up == input.target.quorum.voters
 	input.operation.leaves == false
 }
@@ -182,7 +182,7 @@ defer contains r if {
 	r := {
 		"code": "quorum.join",
 		"message": sprintf(
-			"of %d voters with the new one %d would be up, %d needed; repair or remove the ones that are down first",
+			"with the new member there would be %d voters, %d up and %d needed; first repair or remove the voters that are down",
 			[q.voters_after, q.up_after, needed],
 		),
 	}

@@ -36,7 +36,7 @@ test_the_second_of_three_waits_for_one_that_is_going_down if {
 test_one_of_two_never_goes_and_says_what_would_help if {
 	d := ask(["db-0", "db-1"], {})
 	testing.expect(d, "defer", {"quorum.majority"})
-	message(d) == "1 of 2 voters would be up, 2 needed; all are up, so this takes one voter more"
+	message(d) == "1 of 2 voters would be up, 2 needed; all voters are up, so add one more voter first"
 	message(ask(["db-0", "db-1"], {"operation": {"type": "swap", "stage": "remove"}})) == "1 of 2 voters would be up, 2 needed"
 }
 
@@ -174,7 +174,7 @@ test_a_new_voter_may_join_a_whole_cluster if testing.expect(
 test_a_new_voter_waits_while_one_is_down if {
 	d := ask(three, {"operation": {"type": "scale-out", "pod": "db-3"}, "members": {"db-2": sick}})
 	testing.expect(d, "defer", {"quorum.join"})
-	message(d) == "of 4 voters with the new one 2 would be up, 3 needed; repair or remove the ones that are down first"
+	message(d) == "with the new member there would be 4 voters, 2 up and 3 needed; first repair or remove the voters that are down"
 }
 
 test_a_voter_that_is_registered_already_may_start if testing.expect(

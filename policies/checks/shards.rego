@@ -136,7 +136,7 @@ defer contains r if {
 	r := {
 		"code": "shards.only_copy",
 		"message": sprintf(
-			"%s goes for good, and nobody else has shards %s; give them another copy, or delete them. If its volumes move along, set checks.shards.volumes_move",
+			"%s is being removed, and has the only copy of shards %s; give them another copy, or delete them. If its volumes move along, set checks.shards.volumes_move",
 			[input.operation.pod, concat(", ", only)],
 		),
 	}
@@ -177,7 +177,7 @@ defer contains r if {
 	not waits_for_replicas
 	r := {
 		"code": "shards.transfer_first",
-		"message": sprintf("%s leads shards (%d); others must lead them first", [input.target.pod, input.target.shards.leading]),
+		"message": sprintf("%s leads shards (%d); their leadership must move to other pods first", [input.target.pod, input.target.shards.leading]),
 		"need": {"action": "leader.transfer", "subject": input.target.pod},
 	}
 }
@@ -224,7 +224,7 @@ defer contains r if {
 	runs
 	wait := max([input.operation.waiting_since, input.target.since]) + object.get(input.options.shards, "catching_up_grace_seconds", 600)
 	input.now < wait
-	r := {"code": "shards.catching_up", "message": sprintf("%s is catching up and left alone for a while: %s", [input.target.pod, shown(effect)])}
+	r := {"code": "shards.catching_up", "message": sprintf("%s is catching up, and gets time to finish: %s", [input.target.pod, shown(effect)])}
 }
 
 # METADATA
@@ -336,7 +336,7 @@ given_up if input.now >= input.operation.waiting_since + object.get(input.option
 # title: What is wrong with such a shard
 # description: Says what to do about it.
 remedy := sprintf(
-	"min_in_sync can never be kept while a copy is away: %s; add replicas, lower min_in_sync, or set checks.shards.unsatisfiable to \"allow\"",
+	"too few replicas to keep min_in_sync while a copy is down: %s; add replicas, lower min_in_sync, or set checks.shards.unsatisfiable to \"allow\"",
 	[shown(input.target.shards.unsatisfiable)],
 )
 

@@ -86,7 +86,7 @@ test_the_only_copy_is_not_swapped_away if {
 	d := ask(swap)
 	testing.expect(d, "defer", {"shards.only_copy"})
 	message(d) == concat("", [
-		"db-1 goes for good, and nobody else has shards orders; give them another copy, or delete them. ",
+		"db-1 is being removed, and has the only copy of shards orders; give them another copy, or delete them. ",
 		"If its volumes move along, set checks.shards.volumes_move",
 	])
 	testing.expect(ask(object.union(swap, {"pods": {"db-1": {"ready": false}}})), "defer", {"shards.only_copy"})
@@ -155,7 +155,7 @@ transfer := {"options": {"shards": {"transfer_first": true}}, "operation": {"pod
 test_leadership_of_shards_must_move_first if {
 	d := ask(transfer)
 	testing.expect(d, "defer", {"shards.transfer_first"})
-	message(d) == "db-0 leads shards (1); others must lead them first"
+	message(d) == "db-0 leads shards (1); their leadership must move to other pods first"
 	some r in d.reasons
 	r.need == {"action": "leader.transfer", "subject": "db-0"}
 	testing.expect(ask(object.union(transfer, {"operation": {"pod": "db-1"}})), "approve", set())
@@ -201,7 +201,7 @@ started(seconds) := {"pods": {"db-1": {"since": testing.now - seconds}}}
 test_a_copy_that_catches_up_is_left_alone if {
 	d := catching_up(asked(599))
 	testing.expect(d, "defer", {"shards.catching_up"})
-	message(d) == "db-1 is catching up and left alone for a while: shard orders has 2 of 3 copies in sync, 2 after this step, 2 needed"
+	message(d) == "db-1 is catching up, and gets time to finish: shard orders has 2 of 3 copies in sync, 2 after this step, 2 needed"
 	testing.expect(catching_up(object.union(asked(6000), started(599))), "defer", {"shards.catching_up"})
 }
 
@@ -237,7 +237,7 @@ test_a_shard_that_is_never_in_sync_enough_is_named if {
 	d := never(asked(599))
 	testing.expect(d, "defer", {"shards.unsatisfiable"})
 	message(d) == concat("", [
-		"min_in_sync can never be kept while a copy is away: shard logs has 1 of 1 copies in sync, 0 after this step, 2 needed; ",
+		"too few replicas to keep min_in_sync while a copy is down: shard logs has 1 of 1 copies in sync, 0 after this step, 2 needed; ",
 		"add replicas, lower min_in_sync, or set checks.shards.unsatisfiable to \"allow\"",
 	])
 }
@@ -246,7 +246,7 @@ test_after_a_while_it_is_denied if {
 	d := never(asked(600))
 	testing.expect(d, "deny", {"shards.unsatisfiable"})
 	d.retry_after == 60
-	startswith(message(d), "min_in_sync can never be kept while a copy is away: shard logs ")
+	startswith(message(d), "too few replicas to keep min_in_sync while a copy is down: shard logs ")
 	sooner := {"options": {"shards": {"give_up_seconds": 10}}}
 	testing.expect(never(object.union(sooner, asked(9))), "defer", {"shards.unsatisfiable"})
 	testing.expect(never(object.union(sooner, asked(10))), "deny", {"shards.unsatisfiable"})

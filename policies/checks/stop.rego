@@ -28,8 +28,8 @@ deny contains r if {
 	r := {
 		"code": "stop.deletes_data",
 		"message": concat("", [
-			"replicas: 0 would delete all data of the application, since spec.retention.whenScaled is Delete; write Retain to stop it and keep them, ",
-			"or delete the set if they may go",
+			"replicas: 0 would delete all data of the application, since spec.retention.whenScaled is Delete; set it to Retain to stop the application and keep the data, ",
+			"or delete the set if the data may go",
 		]),
 		"retry_after": 30,
 	}
@@ -51,7 +51,7 @@ deny contains r if {
 	r := {
 		"code": "stop.part",
 		"message": sprintf(
-			"set %s cannot go to 0 while other sets of the application need it (%s); scale these to 0 as well to stop all of it, or write more than 0",
+			"set %s cannot be scaled to 0 while other sets of the application need it (%s); scale those to 0 too to stop the whole application, or keep at least 1 replica",
 			[input.operation.set, concat(", ", staying)],
 		),
 		"retry_after": 30,

@@ -42,7 +42,7 @@ test_voters_stay_while_other_sets_go_on if {
 	d := ask(others(1))
 	testing.expect(d, "deny", {"stop.part"})
 	some r in d.reasons
-	r.message == "set db cannot go to 0 while other sets of the application need it (proxy); scale these to 0 as well to stop all of it, or write more than 0"
+	r.message == "set db cannot be scaled to 0 while other sets of the application need it (proxy); scale those to 0 too to stop the whole application, or keep at least 1 replica"
 	testing.expect(ask(others(0)), "approve", set())
 	testing.expect(ask(object.union(others(1), {"members": {"proxy-0": {}, "db-2": {"voter": false}}})), "approve", set())
 	testing.expect(ask(object.union(others(1), {"members": {"proxy-0": {}}})), "approve", set())

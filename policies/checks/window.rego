@@ -66,7 +66,7 @@ defer contains r if {
 	wait > 0
 	r := {
 		"code": "window.freeze",
-		"message": sprintf("nothing goes until %s: %s", [freeze.to, freeze.reason]),
+		"message": sprintf("changes are frozen until %s: %s", [freeze.to, freeze.reason]),
 		"retry_after": min([86400, wait]),
 	}
 }

@@ -103,7 +103,7 @@ holidays := {"freeze": [{"from": "2025-12-20T00:00:00+01:00", "to": "2025-12-20T
 test_nothing_goes_during_a_freeze if {
 	d := ask(holidays, "2025-12-20T00:00:00+01:00", {})
 	testing.expect(d, "defer", {"window.freeze"})
-	message(d) == "nothing goes until 2025-12-20T12:00:00Z: peak season"
+	message(d) == "changes are frozen until 2025-12-20T12:00:00Z: peak season"
 	d.retry_after == 46800
 	ask(holidays, "2025-12-20T11:59:59.25Z", {}).retry_after == 0.75
 }

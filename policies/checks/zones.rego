@@ -32,7 +32,7 @@ deny contains r if {
 	r := {
 		"code": "zones.left",
 		"message": sprintf(
-			"scaling in leaves no pod of %s in zone %s and pods in %d zones, %d needed; keep more replicas, or other indices",
+			"scaling in removes the last pod of %s in zone %s; %d zones would be left, %d needed; keep more replicas, or remove other indices",
 			[input.operation.set, input.target.zone, z.left, input.options.zones.min_left],
 		),
 	}

@@ -24,7 +24,7 @@ test_too_few_are_seen_before_the_first_pod_goes if {
 	d := ask(keep(2))
 	testing.expect(d, "deny", {"zones.left"})
 	some r in d.reasons
-	r.message == "scaling in leaves no pod of db in zone c and pods in 2 zones, 3 needed; keep more replicas, or other indices"
+	r.message == "scaling in removes the last pod of db in zone c; 2 zones would be left, 3 needed; keep more replicas, or remove other indices"
 }
 
 test_a_step_that_is_in_flight_counts if testing.expect(
