@@ -366,7 +366,7 @@ linters:
       - path-except: ^operator/internal/(plan|model|diagnose|controller)/
         linters: [forbidigo]
         text: ask a workload\.Kind
-      - path: (/(guard|workload)/|/plan/statefulpod/(evidence|to_claim)\.go$|_test\.go$)
+      - path: (/(guard|workload)/|/plan/statefulpod/(evidence|to_pvc)\.go$|_test\.go$)
         linters: [forbidigo]
         text: ask a workload\.Kind
       # Chance and time enter at the top.

@@ -106,7 +106,7 @@ func TestCallers(t *testing.T) {
 		"guard-ends": {"/review-guard-ends", "the guard of web ends", admissionv1.AdmissionRequest{OldObject: labeled}},
 		"deletions":  {"/hear-deletions", `"allowed":true`, admissionv1.AdmissionRequest{OldObject: runtime.RawExtension{Object: victim}}},
 		"successors": {"/label-successors", `"allowed":true`, admissionv1.AdmissionRequest{Name: "web-0"}},
-		"evictions": {"/answer-evictions", "pod db-0 leaves its node", admissionv1.AdmissionRequest{
+		"evictions": {"/answer-evictions", "eviction of pod db-0 is waiting", admissionv1.AdmissionRequest{
 			Name: victim.Name, SubResource: "eviction", Object: runtime.RawExtension{Object: &policyv1.Eviction{}},
 		}},
 	} {
@@ -114,7 +114,7 @@ func TestCallers(t *testing.T) {
 			hook := "/" + name + ".assent.dev"
 			for _, path := range []string{"/", call.released, hook, "/" + strings.Repeat("0", len(token)) + hook, "/" + token[1:] + hook, "/strangers"} {
 				code, text := post(t, path, call.request)
-				require.Contains(t, text, "does not know this call", path)
+				require.Contains(t, text, "cannot authenticate this call", path)
 				require.NotContains(t, text, call.answer, path)
 				require.NotContains(t, text, "db-0", path)
 				require.Equal(t, name != "evictions", code == http.StatusForbidden, path)

@@ -107,7 +107,7 @@ func owesAnUndo(u *tenant, pd *recipeServer) {
 	recipe := pd.recipe(u, "tikv")
 	u.guardedByRecipe("tikv", recipe)
 	const check = "apply --dry-run=server -f -"
-	u.prints(check, "spec.actions[0].undo: {store} is no placeholder", strings.Replace(recipe, "-{parameters.store}", "-{store}", 1))
+	u.prints(check, "spec.actions[0].undo: {store} is not a placeholder", strings.Replace(recipe, "-{parameters.store}", "-{store}", 1))
 	u.prints(check, "spec.actions[0].call: pd.other.svc:"+pd.port+" is out of reach", strings.ReplaceAll(recipe, "{namespace}", "other"))
 
 	before := u.pods()

@@ -41,7 +41,7 @@ func TestKubectlDrainEmptiesANodeThroughThePolicy(t *testing.T) {
 	require.NoError(t, err)
 	out, err := exec.CommandContext(t.Context(), kubectl, "drain", node, "--kubeconfig="+cp.Kubeconfig(), "--force", "--timeout=90s").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "pod drained-0 leaves its node when its policy approves")
+	require.Contains(t, string(out), "eviction of pod drained-0 is waiting for policy approval")
 	require.Contains(t, string(out), "node/"+node+" drained")
 
 	// The set may not have noticed yet that the pod was gone for a moment.

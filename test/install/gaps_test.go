@@ -34,11 +34,11 @@ func unaskedRestartsAreWarnedOf(u *tenant) {
 	resize := func(requests string) string {
 		return try(`patch pod db-1 --subresource=resize -p {"spec":{"containers":[{"name":"main","resources":{"requests":{` + requests + `}}}]}}`)
 	}
-	require.Contains(u, resize(`"memory":"20Mi"`), "this restarts a container of db-1 and asks no policy")
+	require.Contains(u, resize(`"memory":"20Mi"`), "this restarts a container of db-1 without policy approval")
 	require.NotContains(u, resize(`"cpu":"20m"`), "Warning")
 	require.Contains(u, try("set image pod db-1 main=v2"), "this restarts a container of db-1")
 	require.NotContains(u, try("label pod db-1 a=b"), "Warning")
-	require.Contains(u, u.kubectl("drain --disable-eviction --timeout="+wait.Limit.String(), u.pods()["db-1"].Spec.NodeName), "deleting db-1 asks no policy")
+	require.Contains(u, u.kubectl("drain --disable-eviction --timeout="+wait.Limit.String(), u.pods()["db-1"].Spec.NodeName), "deleting db-1 skips policy approval")
 }
 
 // The Policy has the name of a bundle that would approve.
@@ -80,12 +80,12 @@ func targetIsRestored(u *tenant) {
 	u.awaits("(?m)^0 pods, 0 sets")
 
 	u.apply(backup)
-	u.prints("get lss db -o jsonpath={.spec.guards.problem}", "it is restored")
+	u.prints("get lss db -o jsonpath={.spec.guards.problem}", "restored from a backup")
 	said, err := u.try(policy, "apply", "-f", "-")
 	require.NoError(u, err, said)
 	require.NotContains(u, said, "guards nothing new")
 	u.kubectl("wait --for=condition=Ready policy/orders --timeout=" + wait.Limit.String())
-	u.prints("get lss db -o jsonpath={.spec.guards.problem}", "it is restored")
+	u.prints("get lss db -o jsonpath={.spec.guards.problem}", "restored from a backup")
 	u.apply(u.ownedSet("v1"))
 	u.prints("get lss db -o jsonpath={.metadata.ownerReferences[0].name}/{.status.summary.state}", "db/Stable")
 }

@@ -41,7 +41,7 @@ func guarded(t *testing.T) (cp *controlplane.ControlPlane, admin, editor client.
 func TestNewTargetsAreWarnedOfWithoutTheOperator(t *testing.T) {
 	cp, c, _ := guarded(t)
 	u := &tenant{t, cp, c, "default"}
-	const policy, warning = "---\n{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: warned}, spec: {extends: default, %s}}", "guards nothing new until it is back"
+	const policy, warning = "---\n{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: warned}, spec: {extends: default, %s}}", "guards nothing new until the operator is back"
 	apply := func(fields string) string {
 		out, err := u.try(fmt.Sprintf(policy, fields), "apply", "-f", "-")
 		require.NoError(t, err, out)
@@ -168,7 +168,7 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 			return admin.Create(ctx, wrap.LiStatefulSet("default", "stuck").Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 				s.DeletionProtection, s.Guards = true, &v1alpha1.Guards{Kind: "StatefulSet", Revision: "stuck", Hold: v1alpha1.HoldByOwner}
 			}).Obj(), client.DryRunAll)
-		}, "spec.deletionProtection: a set with spec.guards has none; remove spec.guards, which only the operator writes"},
+		}, "spec.deletionProtection: is not allowed on a set with spec.guards; remove spec.guards, which only the operator writes"},
 		"an Inspection that would be stored": {func(ctx context.Context) error { // no dry run, so each try has a new name
 			return admin.Create(ctx, &v1alpha1.Inspection{
 				ObjectMeta: metav1.ObjectMeta{Namespace: "default", GenerateName: "ask-"}, Spec: v1alpha1.InspectionSpec{Set: "guarded", Call: v1alpha1.InspectMembers},
@@ -177,8 +177,8 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 		"a set without its pods": {func(ctx context.Context) error {
 			o := wrap.LiStatefulSet("default", "limited").Obj()
 			return admin.Delete(ctx, o, client.DryRunAll, client.PropagationPolicy(metav1.DeletePropagationOrphan))
-		}, "propagationPolicy: Orphan would leave pods that nobody looks after; delete the set with its pods; " +
-			"its PVCs stay unless spec.retention.whenDeleted is Delete"},
+		}, "propagationPolicy: Orphan would leave pods that no controller manages; delete the set without --cascade=orphan. " +
+			"Its PVCs stay unless spec.retention.whenDeleted is Delete"},
 		"a kind": {dryDelete(admin, kind("statefulpods.assent.dev")),
 			"deleting this CRD deletes all its objects in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. " +
 				"To remove it for good: kubectl annotate crd statefulpods.assent.dev assent.dev/confirm-deletion=true"},
@@ -188,30 +188,30 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 		"a protected set among many": {dryDeleteAll(admin, set),
 			"spec.deletionProtection: is true, so this set is not deleted; set it to false first"},
 		"what the operator makes": {dryDelete(admin, revision),
-			"only the operator deletes revisions, and recreates them if they go; edit or delete the LiStatefulSet guarded instead"},
+			"only the operator deletes revisions, and it recreates any that are missing; edit or delete the LiStatefulSet guarded instead"},
 		"what the operator makes, among many": {dryDeleteAll(admin, revision),
-			"only the operator deletes revisions, and recreates them if they go; edit or delete the LiStatefulSet guarded instead"},
+			"only the operator deletes revisions, and it recreates any that are missing; edit or delete the LiStatefulSet guarded instead"},
 		"most pods in one edit": {dryEdit(admin, "guarded", replicas(2)),
 			"spec.replicas: from 5 to 2 removes more than 50% of the pods (spec.scaleIn.maxPercent) in one edit; go in smaller steps, " +
-				`or confirm it with the annotation assent.dev/confirm-replicas: "2@1", good for this edit`},
+				`or confirm it with the annotation assent.dev/confirm-replicas: "2@1", which is valid for this edit only`},
 		"a manifest without replicas": {dryEdit(admin, "guarded", func(s *v1alpha1.LiStatefulSet) { s.Spec.Replicas = nil }),
 			"spec.replicas: from 5 to 1 removes more than 50% of the pods (spec.scaleIn.maxPercent) in one edit; go in smaller steps, " +
-				`or confirm it with the annotation assent.dev/confirm-replicas: "1@1", good for this edit`},
+				`or confirm it with the annotation assent.dev/confirm-replicas: "1@1", which is valid for this edit only`},
 		"a confirmation of another number": {dryEdit(admin, "guarded", func(s *v1alpha1.LiStatefulSet) {
 			annotated(v1alpha1.AnnotationConfirmReplicas, "2@1")(s)
 			replicas(1)(s)
 		}), "spec.replicas: from 5 to 1 removes more than 50% of the pods (spec.scaleIn.maxPercent) in one edit; go in smaller steps, " +
-			`or confirm it with the annotation assent.dev/confirm-replicas: "1@1", good for this edit`},
+			`or confirm it with the annotation assent.dev/confirm-replicas: "1@1", which is valid for this edit only`},
 		"a confirmation of an earlier edit": {dryEdit(admin, "guarded", func(s *v1alpha1.LiStatefulSet) {
 			annotated(v1alpha1.AnnotationConfirmReplicas, "1@0")(s)
 			replicas(1)(s)
 		}), "spec.replicas: from 5 to 1 removes more than 50% of the pods (spec.scaleIn.maxPercent) in one edit; go in smaller steps, " +
-			`or confirm it with the annotation assent.dev/confirm-replicas: "1@1", good for this edit`},
+			`or confirm it with the annotation assent.dev/confirm-replicas: "1@1", which is valid for this edit only`},
 		"an edit that raises its own limit": {dryEdit(admin, "limited", func(s *v1alpha1.LiStatefulSet) {
 			s.Spec.ScaleIn = nil
 			replicas(8)(s)
 		}), "spec.replicas: from 10 to 8 removes more than 10% of the pods (spec.scaleIn.maxPercent) in one edit; " +
-			`confirm it with the annotation assent.dev/confirm-replicas: "8@1", good for this edit`},
+			`confirm it with the annotation assent.dev/confirm-replicas: "8@1", which is valid for this edit only`},
 		"most pods by kubectl scale": {dryScale(admin, "limited", 8),
 			"spec.replicas: from 10 to 8 removes more than 10% of the pods (spec.scaleIn.maxPercent) in one edit; " +
 				"confirm it first: kubectl annotate --overwrite lss limited assent.dev/confirm-replicas=8@1"},
@@ -341,7 +341,7 @@ func TestANamespaceIsKeptForAProtectedSetAndGoesWithTheOthers(t *testing.T) {
 	var err error
 	wait.For(t, "the refusal", func() bool { err = dryDelete(c, ns)(t.Context()); return err != nil })
 	require.ErrorContains(t, err, "denied request: LiStatefulSet db in this namespace has spec.deletionProtection; "+
-		"set it to false first, or delete what else is in the namespace by itself")
+		"set it to false first, or keep the namespace and delete its other objects one by one")
 
 	protected.Spec.DeletionProtection = false
 	require.NoError(t, c.Update(t.Context(), protected))

@@ -36,7 +36,7 @@ func ownClaims(claims string) string {
 
 // evictsOnce asks for the eviction of a pod on a closed node, which is enough.
 func (u *tenant) evictsOnce(pod string) {
-	require.ErrorContains(u, u.evict(pod), "leaves its node when its policy approves")
+	require.ErrorContains(u, u.evict(pod), "is waiting for policy approval")
 }
 
 // onDisks starts the LiStatefulSet db and the labeled StatefulSet cache, with local disks on the same three nodes.
@@ -82,7 +82,7 @@ func marksAWholePool(u *onCall) {
 		node := found[0][1]
 		if i == 0 {
 			other := nodes[map[bool]int{true: 1}[node == nodes[0]]]
-			u.says("kubectl assent why node/"+other, waits, "has its turn once node "+node+" is open again")
+			u.says("kubectl assent why node/"+other, waits, "has its turn once node "+node+" is schedulable again")
 		}
 		u.kubectl("patch node "+node+" -p", `{"metadata":{"annotations":{"assent.dev/maintenance":null}},"spec":{"unschedulable":null}}`)
 	}

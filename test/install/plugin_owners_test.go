@@ -65,7 +65,7 @@ func guardsPodsOfAnOwner(u *onCall) {
 	for _, command := range []string{"restart pg", "undo pg", "undo pg --cancel", "preview scale pg --replicas 2"} {
 		u.does("kubectl assent "+command+as, failed, "^[^\n]*holds only their drains; ConfigMap pg rolls and scales them")
 	}
-	u.does("kubectl assent take-over pg", failed, "pg is pods that Policy pg-guard selects")
+	u.does("kubectl assent take-over pg", failed, "pg is a group of pods that Policy pg-guard selects")
 	answer = u.does("kubectl assent guard pg --off"+as, failed, "Policy pg-guard selects them")
 
 	require.Contains(u, u.kubectl("get pods -o name"), "pg-2")

@@ -59,7 +59,7 @@ func rebuildsMembers(u *onCall) {
 	_, volume = u.claimOf("db-1")
 	require.Equal(u, u.ns+"-spare", volume)
 	u.requireReplaced(before, "db-1")
-	u.does(wayBack, failed, "there is no way back")
+	u.does(wayBack, failed, "the rebuild cannot be canceled")
 
 	for i := range 3 {
 		u.addVolume(fmt.Sprint("fast-", i), u.ns+"-fast", "5Gi")
@@ -77,7 +77,7 @@ func (u *onCall) rebuildsInVain(rebuild, wayBack string) {
 	free := u.kubectl("get pv -o", `jsonpath={range .items[?(@.status.phase=="Available")]}{.metadata.name}{"\n"}{end}`)
 	spare := regexp.MustCompile(`(?m)^` + u.ns + `-\d$`).FindString(free)
 	u.kubectl("cordon " + spare) // the PVs have the names of their nodes
-	u.does(rebuild+" --wait=false", done, "the operator goes on")
+	u.does(rebuild+" --wait=false", done, "the operator continues")
 	u.prints("get pvc data-db-1 -o jsonpath={.spec.volumeName}", spare)
 	u.says("kubectl assent why db --as=editor", waits, "assent rebuild db --pod db-1 --cancel")
 	u.does(wayBack, done, "its new PV "+spare+" is kept", "it has the volumes that it had before")

@@ -71,7 +71,7 @@ func waitsForApproval(u *onCall) {
 	u.awaits("deployment db-2 Waiting approval.missing")
 	revision := u.kubectl("get statefulset db -o jsonpath={.status.updateRevision}")
 
-	const notYours = `data.by: names who approves; write your own user name, "`
+	const notYours = `data.by: must name the user who approves; write your own user name, "`
 	u.kubectl("create configmap early --from-literal=by=ada --from-literal=revision=" + revision)
 	u.does("kubectl label configmap early assent.dev/approval=db", failed, notYours+"admin")
 	u.does(`kubectl create -f - <<< '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "empty", "labels": {"assent.dev/approval": "db"}}}'`, failed, notYours)

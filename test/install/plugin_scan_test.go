@@ -36,7 +36,7 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 	u.kubectl("create rolebinding sets --role=sets --user=lister")
 
 	answer := u.says("kubectl assent scan --as editor", done, u.ns+"/shop-redis +redis_replication", `shop-redis-master \(3 pods\), shop-redis-replicas \(3 pods\)`,
-		"tight lets no pod go", "no PodDisruptionBudget for shop-redis-replicas", "several members on one node", `Secret +shop-redis \(pass\)`,
+		"tight allows no eviction", "no PodDisruptionBudget for shop-redis-replicas", "several members on one node", `Secret +shop-redis \(pass\)`,
 		"kubectl assent guard shop-redis-master shop-redis-replicas -n "+u.ns+" --as=editor\n", "Assent is not installed")
 	require.NotContains(t, answer, "Could not get")
 	require.NotContains(t, u.does("kubectl assent scan -A --as editor", done, "shop-redis", "Could not get other namespaces than "+u.ns), "foreign")
@@ -59,7 +59,7 @@ func TestScanBeforeAssentIsInstalled(t *testing.T) {
 	u.does("kubectl apply -k . --as editor", done)
 	require.Equal(t, "statefulset.apps/shop-redis-master\nstatefulset.apps/shop-redis-replicas\n",
 		u.kubectl("get statefulsets -o name -l assent.dev/policy=redis_replication,assent.dev/application=shop-redis"))
-	u.does("kubectl assent scan --as editor", done, "Guarded +no: it asks for policy redis_replication, and Assent is not installed")
+	u.does("kubectl assent scan --as editor", done, "Guarded +no: it is assigned policy redis_replication, and Assent is not installed")
 }
 
 func guardsAndTellsFirstFacts(u *onCall) {

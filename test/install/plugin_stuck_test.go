@@ -67,7 +67,7 @@ func policyDefers(u *onCall) {
 	u.awaits("deployment db-2 Waiting ledger.backup")
 	answer := u.asksWhy("db-2", waits, "ledger.backup", `pod/db-2 in \w+: Waiting for \d`, `Decision +defer by policy ledger, \w+ ago`,
 		`Cause +ledger.backup: backup nightly\\x1b\[2J runs`, `Rule +Not during a backup \(\S*policy.rego:\d+\)\n +A backup reads from all members.`,
-		`data.facts.raw.http.backup = "nightly.*"  \(http, [\d.]+s old\)`, "Ends when +the policy no longer objects")
+		`data.facts.raw.http.backup = "nightly.*"  \(http, [\d.]+s old\)`, "Ends when +the policy approves")
 	require.NotContains(u, answer, "\x1b")
 	require.NotContains(u, answer, "Could not get")
 	u.says("kubectl assent why db-0-dep-2", waits, "pod/db-0 in", "Same cause +db-1, db-2", "Not during a backup")
@@ -83,7 +83,7 @@ func policyDefers(u *onCall) {
 	// Going back would restart db-2 during the backup.
 	answer = u.asksWhy("db-1", waits, "ledger.backup", "Way out +skip the rule", "risk: ")
 	require.NotContains(u, answer, "undo")
-	u.takesFirstWay(u.asksWhy("db-1"+u.editor(), waits, "ledger.backup", "Way out +if you cannot wait, let the Policy only observe"), "Observe")
+	u.takesFirstWay(u.asksWhy("db-1"+u.editor(), waits, "ledger.backup", "Way out +if you cannot wait, switch the Policy to mode Observe"), "Observe")
 	u.rolloutCompletes()
 }
 
@@ -113,7 +113,7 @@ func noACMAnswers(u *onCall) {
 	u.does(u.command(answer, "get pods"), done, "assent-acm-")
 	u.does("WHY=urgent; "+u.command(answer, "--force"), done, "admin forces db-0-dep-2 for db-1")
 	u.awaits("pod db-0 v1 ready\npod db-1 v2 ready\npod db-2 v1 ready")
-	u.takesFirstWay(u.asksWhy("db-2", waits, "acm.unavailable", "Way out +go on without", "risk: nothing checks"), "--force", "WHY=urgent")
+	u.takesFirstWay(u.asksWhy("db-2", waits, "acm.unavailable", "Way out +continue without policy approval", "risk: nothing checks"), "--force", "WHY=urgent")
 	u.awaits("deployment db-2 Succeeded")
 	u.says("kubectl assent why db-0"+u.editor(), waits, "Ask +the platform team, which runs Assent")
 	u.takesFirstWay(u.asksWhy("db-0", waits, "acm.unavailable"), "--force", "WHY=urgent")
@@ -207,9 +207,9 @@ func claimIsDeleted(u *onCall) {
 	u.kubectl("delete pvc data-db-0 --wait=false")
 	u.prints("get spod db-0 -o jsonpath={.status.conditions}", "being deleted")
 	u.does("kubectl assent restart db --pod db-0", done)
-	answer := u.says("kubectl assent why db-0"+u.editor(), needsPerson, "claim.deleted: PVC data-db-0", "Ends when +the data is safe: save it")
+	answer := u.says("kubectl assent why db-0"+u.editor(), needsPerson, "claim.deleted: PVC data-db-0", "Ends when +the data is safe: back up the data")
 	u.takesFirstWay(answer, "delete pod db-0")
-	answer = u.says("kubectl assent why db-0 -o json", waits, "PVC data-db-0 is being deleted .*the Pod is created once it is gone")
+	answer = u.says("kubectl assent why db-0 -o json", waits, "PVC data-db-0 is being deleted .*the Pod is created once the PVC is deleted")
 	require.Contains(u, answer, "describe pvc")
 	answer = u.asksWhy("db-0 --as=editor", waits, "pvc.unusable", "risk: its data is lost")
 	u.does(u.command(answer, "describe pvc"), done, "example.com/backup")
@@ -242,7 +242,7 @@ func noNodeHasRoom(u *onCall) {
 	u.kubectl("cordon -l tenant=" + u.ns)
 	node, drain := u.drains("db-1")
 	u.awaits("disruption db-1 Waiting node.no_place")
-	answer := u.asksWhy("node/"+node, waits, "node.no_place", `disruption \(eviction\)`, "node.no_place: all other nodes are cordoned", "another node is open")
+	answer := u.asksWhy("node/"+node, waits, "node.no_place", `disruption \(eviction\)`, "node.no_place: all other nodes are cordoned", "another node is schedulable")
 	u.does(u.command(answer, "get nodes"), done, "SchedulingDisabled")
 	drain.interrupt()
 	u.does(u.command(answer, "uncordon "+node), done)
@@ -284,7 +284,7 @@ func labelHasNoEffect(u *onCall) {
 	u.kubectl("label statefulset db assent.dev/policy=legder")
 	u.says("kubectl assent status", needsPerson, "db +StatefulSet +NotGuarded", "kubectl assent why set/db")
 	u.says("kubectl assent status db", needsPerson, "db +StatefulSet +NotGuarded")
-	answer := u.asksWhy("db"+u.editor(), needsPerson, "NotGuarded", `no bundle is called "legder"`, "Kubernetes deletes its pods without asking")
+	answer := u.asksWhy("db"+u.editor(), needsPerson, "NotGuarded", `no bundle is called "legder"`, "Kubernetes deletes its pods without an approval")
 	u.takesFirstWay(answer, "guard db", "POLICY=default")
 	u.awaits("set db 3 Stable")
 	u.does("kubectl assent guard db --off", done)

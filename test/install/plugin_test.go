@@ -276,7 +276,7 @@ func onlyReads(u *onCall) {
 	u.says("kubectl assent why db-1"+as, waits, "Not during a backup")
 	u.says("kubectl assent preview drain "+node+as, waits, "db-1 +follower +disruption +defer +ledger.backup")
 	u.manifest(ownSet("db", "ledger"), "replicas: 3", "replicas: 2")
-	u.says(previewUpdate+as, waits, `db-2 +follower +scale-in +defer +ledger.backup[^\n]*\n\n`, "you may not try an edit of db")
+	u.says(previewUpdate+as, waits, `db-2 +follower +scale-in +defer +ledger.backup[^\n]*\n\n`, "you may not patch db, even as a dry run")
 
 	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
 	u.says("kubectl assent pause db --dry-run"+as, done, "nothing is changed")
@@ -326,7 +326,7 @@ func completesNames(u *onCall) {
 	}
 	for command, refusal := range map[string]string{
 		"status nobody":         "is called nobody in namespace " + u.ns + "; it has db",
-		"why nobody":            "nobody is none of Assent's pods",
+		"why nobody":            "nobody is not a node, and not one of Assent's pods",
 		"restart db --pod db-7": `set db has no pod "db-7"`,
 		"undo db":               "no rollout of db is under way; it has no other revision",
 		"override db --check cap.full --reason x":         `"cap.full" cannot be skipped`,

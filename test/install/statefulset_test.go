@@ -311,7 +311,7 @@ func (r reader) sleepsAndWakes() {
 	r.sh(commands[0])
 	for _, retention := range []v1alpha1.Retention{{WhenScaled: v1alpha1.RetentionDelete}, {Reuse: new(false)}} {
 		edit(r.T, r.c, r.key("db"), func(s *v1alpha1.LiStatefulSet) { s.Spec.Retention = &retention })
-		told("without their data; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true")
+		told("would lose the data of all pods; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true")
 		edit(r.T, r.c, r.key("db"), func(s *v1alpha1.LiStatefulSet) {
 			annotated(v1alpha1.AnnotationConfirmReplicas, fmt.Sprint("0@", s.Generation))(s)
 		})

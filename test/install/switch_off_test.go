@@ -124,7 +124,7 @@ func (s *switchOff) suspendWithOperator() {
 	halfway, surplus := u.pods(), s.shrinking.pods()
 
 	u.does("kubectl assent suspend"+s.asEditor, failed, "ask a cluster admin")
-	u.does("kubectl assent suspend --dry-run", done, "Dry run", s.shrinking.ns+"/db: its scale-in would delete PVCs", "a preparation of db-2 is called off")
+	u.does("kubectl assent suspend --dry-run", done, "Dry run", s.shrinking.ns+"/db: its scale-in would delete PVCs", "a preparation of db-2 is canceled")
 	u.awaitsHold(statefulSetController, "db-2")
 	u.does(s.fromPage("Suspend"), done, "Assent is suspended", "LiStatefulSets still need the operator")
 	for _, rolls := range []*onCall{u, s.targeted} {

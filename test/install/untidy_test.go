@@ -50,7 +50,7 @@ func sharedPDBHolds(u *tenant) {
 	before := u.pods()
 	u.cordonAll()
 	for pod := range before {
-		require.ErrorContains(u, u.evict(pod), "keep asking")
+		require.ErrorContains(u, u.evict(pod), "can be retried")
 	}
 	u.awaits(`(?s)(disruption .-0 Waiting gate.closed.*){3}`)
 	var approvals sync.WaitGroup

@@ -92,7 +92,7 @@ func (e *loadedEtcd) cutPower(t *testing.T, n *node) (refused int) {
 			if pod.Spec.NodeName == n.name {
 				continue
 			}
-			require.Regexp(t, "would not leave its node now|did not answer|ask again", dryRun(pod), "the eviction of %s", pod.Name)
+			require.Regexp(t, "would not leave its node now|did not answer|cannot be decided now|cannot authenticate this call", dryRun(pod), "the eviction of %s", pod.Name)
 			refused++
 		}
 	}

@@ -50,14 +50,25 @@ func Flags(run func(args ...string) string, command ...string) []string {
 			lines = append(lines, name+" "+m[1])
 		}
 	}
-	_, commands, _ := strings.Cut(usage, "Available Commands:\n")
-	commands, _, _ = strings.Cut(commands, "\n\n")
-	for _, m := range helpCommand.FindAllStringSubmatch(commands, -1) {
+	for _, m := range helpCommand.FindAllStringSubmatch(commandSections(usage), -1) {
 		if m[1] != "help" && m[1] != "completion" { // those are cobra's
 			lines = append(lines, Flags(run, append(slices.Clone(command), m[1])...)...)
 		}
 	}
 	return lines
+}
+
+// commandSections returns the lines of a help text that list commands: those under "Available Commands:", or under the title of a group.
+func commandSections(usage string) string {
+	var commands strings.Builder
+	for section := range strings.SplitSeq(usage, "\n\n") {
+		title, body, _ := strings.Cut(section, "\n")
+		isTitle := strings.HasSuffix(title, ":") && !strings.HasPrefix(title, " ")
+		if isTitle && !slices.Contains([]string{"Aliases:", "Examples:", "Flags:", "Global Flags:"}, title) {
+			commands.WriteString(body + "\n")
+		}
+	}
+	return commands.String()
 }
 
 // declarations find names in the source. A running program shows a metric or a code only once its cause has occurred.

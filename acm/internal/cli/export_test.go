@@ -72,9 +72,9 @@ func TestExport(t *testing.T) {
 	t.Run("an edit that would be lost is refused", func(t *testing.T) {
 		dir, edit := exportedFolder(t, exportable)
 		edit("data.json", `"hold_departures": true`, "")
-		requireOutput(t, 1, "orders/data.json: a Policy cannot say this change", "policy", dir)
+		requireOutput(t, 1, "orders/data.json: a Policy cannot express this change", "policy", dir)
 		edit("extends/policy.rego", "approve if", "approve  if")
-		requireOutput(t, 1, "orders/extends/policy.rego: a Policy cannot say this change", "policy", dir)
+		requireOutput(t, 1, "orders/extends/policy.rego: a Policy cannot express this change", "policy", dir)
 	})
 	t.Run("a changed mapping meets the recording", func(t *testing.T) {
 		dir, edit := exportedFolder(t, exportable)
@@ -97,7 +97,7 @@ func TestPolicyFileFails(t *testing.T) {
 		"a path is not recorded":                  {"pod: {path: /,", "pod: {path: /status,", "spec.recordings: steady: no answer is recorded for /status of pod db-0"},
 		"a group does not exist":                  {"budget: {rack", "budget: {row", `spec.checks.budget.row: no group is called "row"`},
 		"a fact is not given":                     {"if acm.clear", "if input.target.member.lag > 1", "Policy orders: FAILED, it reads facts or groups that never exist"},
-		"a group's name is taken":                 {"groups: {rack", "groups: {shard", "spec.groups.shard: the name is taken"},
+		"a group's name is taken":                 {"groups: {rack", "groups: {shard", "spec.groups.shard: the name is reserved"},
 		"a constant is compared":                  {`members["db-0"].healthy == true`, `application == "cache"`, `the left side is "db", and the right side is "cache"`},
 		"a recording is misspelled":               {"collected.steady", "collected.stedy", `collected.stedy.members["db-0"].healthy is false or undefined`},
 		"a cap is no number":                      {"maxUnavailable: 2", "maxUnavailable: banana", `spec.maxUnavailable: "banana"`},

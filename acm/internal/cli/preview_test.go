@@ -105,10 +105,10 @@ func TestPreviewOfAnApplicationWithoutFactsDoesNotSayThatItHasNoSuchPod(t *testi
 	preview := []string{"preview", "--address", running(t), "--namespace", "default", "--application", "new", "--policy", "app", "--type", "deployment"}
 	code, out := acm(append(preview, "--pod", "new-0")...)
 	require.Zero(t, code, out)
-	require.Regexp(t, `(?m)^defer +new-0 +deployment/remove +facts\.missing +this ACM has only begun to look at the application`, out)
+	require.Regexp(t, `(?m)^defer +new-0 +deployment/remove +facts\.missing +this ACM has just started to watch the application`, out)
 	code, out = acm(append(preview, "--node", "n-1")...)
 	require.Equal(t, 1, code)
-	require.Contains(t, out, "Unavailable: facts.missing: this ACM has only begun to look at the application")
+	require.Contains(t, out, "Unavailable: facts.missing: this ACM has just started to watch the application")
 }
 
 func TestPreviewShowsItsCertificateAndKnowsTheACMByItsName(t *testing.T) {

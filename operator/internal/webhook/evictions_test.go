@@ -37,8 +37,8 @@ func TestEvictions(t *testing.T) {
 
 		err := fx.evict(ours, nil)
 		require.True(t, apierrors.IsTooManyRequests(err))
-		require.EqualError(t, err, `admission webhook "evictions.assent.dev" denied the request: pod db-0 leaves its node when its policy approves; `+
-			"keep asking. The operator is told and creates an Operation for it: kubectl get op -n "+fx.ns)
+		require.EqualError(t, err, `admission webhook "evictions.assent.dev" denied the request: eviction of pod db-0 is waiting for policy approval `+
+			"and can be retried. The operator is creating an Operation for it. Details: kubectl get op -n "+fx.ns)
 		require.Contains(t, fx.recorded("db-0"), `"lapsed":true`, "the caller may never ask again")
 		require.True(t, apierrors.IsTooManyRequests(fx.evict(ours, nil)))
 		first := fx.recorded("db-0")
@@ -96,7 +96,7 @@ func TestEvictions(t *testing.T) {
 		wait.For(t, "the request", func() bool { return fx.recorded("db-0") != "" })
 		wait.For(t, "kubectl to say that it will retry", func() bool { return strings.Contains(out.String(), "will retry") })
 		require.Contains(t, out.String(), fmt.Sprintf(`error when evicting pods/"db-0" -n %q (will retry after 5s): admission webhook "evictions.assent.dev" denied the request: `+
-			"pod db-0 leaves its node when its policy approves; keep asking.", fx.ns))
+			"eviction of pod db-0 is waiting for policy approval and can be retried.", fx.ns))
 		select {
 		case <-running.Exited:
 			require.Fail(t, "it does not wait", out.String())

@@ -54,7 +54,7 @@ func TestMore(t *testing.T) {
 		"a key in its own header": {
 			`{"more": {"a": {"url": "SERVER", "headers": {"X-Tenant": "key {token}"}, "raw": ".tenant"}, "b": {"path": "/", "headers": {"X-Tenant": "key {token}"}, "raw": "[.tenant, .login]"}}}`,
 			`{"b": {"db-0": ["key sesame", false]}, "unknown": {"b": {"db-1": ` + down + `},
-			  "a": "GET SERVER: header X-Tenant: the credentials for this address lack what it names; check the Secret's keys"}}`,
+			  "a": "GET SERVER: header X-Tenant: the credentials for this address lack the token or password that the header uses; check the Secret's keys"}}`,
 		},
 		"headers": {
 			`{"pod": {"path": "/", "headers": {"X-Tenant": "p"}, "raw": ".tenant"}, "cluster": {"url": "SERVER", "headers": {"x-tenant": "c"}, "raw": "{tenant}"},

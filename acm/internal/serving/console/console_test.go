@@ -96,12 +96,12 @@ func TestATrialHasTheEnginesLimitsAndSaysWhatIsWrong(t *testing.T) {
 		return map[string]string{"own.rego": "package apps.store\n\ndefer contains {\"code\": \"own.x\", \"message\": \"x\"} if {\n" + condition + "\n}\n"}
 	}
 	for want, change := range map[string]func(*trial){
-		"a policy has no network, clock or chance": func(t *trial) { t.Files = rule("time.now_ns() > 0") },
+		"a policy cannot use the network, the clock or random numbers": func(t *trial) { t.Files = rule("time.now_ns() > 0") },
 		"policy.timeout": func(t *trial) {
 			t.Files = rule("input.application.name == \"ledger\"\nn := numbers.range(1, 3000)\nsome a in n\nsome b in n\nsome c in n\na + b + c < 0")
 		},
-		`\".manifest\" is none of the bundle's rules or data`:        func(t *trial) { t.Files = map[string]string{".manifest": "{}"} },
-		`\"policy_test.rego\" is none of the bundle's rules or data`: func(t *trial) { t.Files = map[string]string{"policy_test.rego": ""} },
+		`\".manifest\" is not a rule or data file of the bundle`:        func(t *trial) { t.Files = map[string]string{".manifest": "{}"} },
+		`\"policy_test.rego\" is not a rule or data file of the bundle`: func(t *trial) { t.Files = map[string]string{"policy_test.rego": ""} },
 		`"file":"input","line":2`:                                    func(t *trial) { t.Input = "{\n]" },
 		`unknown field \"tagret\"`:                                   func(t *trial) { t.Input = `{"tagret": {}}` },
 		"want an object":                                             func(t *trial) { t.Facts = "null" },

@@ -323,7 +323,7 @@ func TestAPredecessorsPodIndexIsWaitedForAndNeverTakenOver(t *testing.T) {
 	require.Contains(t, strings.Join(w.told(), "\n"), "NameTaken")
 	s := w.set("db").Status
 	require.Equal(t, "Waiting", s.Summary.State)
-	require.Equal(t, "an earlier set db has left PodIndex db-0; this goes on once Kubernetes has removed that", s.Summary.WaitingFor)
+	require.Equal(t, "an earlier set db has left PodIndex db-0; the set continues once Kubernetes has deleted those objects", s.Summary.WaitingFor)
 
 	require.NoError(t, w.Delete(t.Context(), old))
 	w.settle("db")

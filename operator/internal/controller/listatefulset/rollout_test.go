@@ -114,5 +114,5 @@ func TestAnOverrideIsToldWhenItBeginsAndWhenItRunsOut(t *testing.T) {
 	w.clock.SetTime(w.clock.Now().Add(2 * time.Hour))
 	w.settle("db")
 	require.Nil(t, w.set("db").Status.Override)
-	require.Contains(t, strings.Join(w.told(), "\n"), "Normal OverrideEnded the override of ann ran out")
+	require.Contains(t, strings.Join(w.told(), "\n"), "Normal OverrideEnded the override of ann expired")
 }

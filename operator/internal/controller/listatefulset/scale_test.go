@@ -62,7 +62,7 @@ func TestTheColumnsOfKubectlTellTheTruth(t *testing.T) {
 	require.NoError(t, w.Status().Update(t.Context(), x))
 	w.settle("db")
 	require.Equal(t, []string{
-		"3", "3", "3", w.set("db").Status.UpdateRevision, "Stable", "canary new runs on 2: make its template spec.template, or remove it",
+		"3", "3", "3", w.set("db").Status.UpdateRevision, "Stable", "canary new runs on 2: copy its template to spec.template, or remove the canary",
 	}, w.columns(), "a canary is as updated as the others")
 }
 

@@ -40,7 +40,7 @@ func TestWithoutWebhooks(t *testing.T) {
 			want: "SpecInvalid spec.canaries[b].indices: 1 is canary a's already"},
 		"a canary that never runs": {spec: `reservedIndices: [1], canaries: [{name: a, indices: [1], template: ` + plain + `}]`,
 			want: "SpecInvalid spec.canaries[a].indices: 1 is in spec.reservedIndices"},
-		"only canaries":           {spec: `canaries: [{name: a, count: 2147483647, template: ` + plain + `}]`, want: "SpecInvalid spec.canaries: 2147483647 canary pods of 3"},
+		"only canaries":           {spec: `canaries: [{name: a, count: 2147483647, template: ` + plain + `}]`, want: "SpecInvalid spec.canaries: the canaries would take 2147483647 of 3 pods"},
 		"a Service without ports": {spec: `clientService: {}`, want: "SpecInvalid spec.clientService.ports"},
 		"a port that is none":     {spec: `clientService: {ports: [{port: 80, targetPort: web}]}`, want: "SpecInvalid spec.clientService.ports[80].targetPort"},
 		"the name of a StatefulSet that deletes its PVCs": {spec: claims, want: "SpecInvalid metadata.name: StatefulSet db has this name",

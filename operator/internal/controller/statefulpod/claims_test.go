@@ -162,7 +162,7 @@ func TestClaimsStayWhenTheSetOrThePodIndexSaysSoMeanwhile(t *testing.T) {
 	require.NoError(t, w.Update(t.Context(), w.set))
 	w.rest()
 	require.Nil(t, w.claim("data-db-0").DeletionTimestamp)
-	require.Contains(t, w.statefulPod().Status.Message, "the set keeps the PVCs")
+	require.Contains(t, w.statefulPod().Status.Message, "the PVCs stay, because the set retains them")
 }
 
 func TestAClaimDeletionOfAnEarlierTermIsMadeToFailAndTold(t *testing.T) {

@@ -37,8 +37,8 @@ func (l lastReads) Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, e
 	return w, l.c.deps.Targets.ReadOwners(l.ctx, w, standIn)
 }
 
-// Claim returns the named PVC of the StatefulPod's namespace, or nil if it does not exist.
-func (l lastReads) Claim(name string) (*corev1.PersistentVolumeClaim, error) {
+// PVC returns the named PVC of the StatefulPod's namespace, or nil if it does not exist.
+func (l lastReads) PVC(name string) (*corev1.PersistentVolumeClaim, error) {
 	pvc := &corev1.PersistentVolumeClaim{}
 	found, err := kube.Get(l.ctx, l.c.deps.Live, types.NamespacedName{Namespace: l.spod.Namespace, Name: name}, pvc)
 	if !found {

@@ -104,7 +104,7 @@ var refused = map[string]struct {
 		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-05T12:00:00Z is in the past; write a later time, or remove the annotation"}},
 	"an override for ever": {breakGlass(`{"checks":["quorum"],"reason":"x","until":"2026-01-06T12:00:01Z"}`),
 		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-06T12:00:01Z is more than 24 hours ahead; write a nearer time, " +
-			"and change the bundle for what is needed longer"}},
+			"or change the bundle if the exception is needed for longer"}},
 	"an override for an Operation that does not exist": {breakGlass(`{"force":"db-0-dep-4","reason":"x","until":"2026-01-05T13:00:00Z"}`),
 		[]string{`metadata.annotations[assent.dev/break-glass]: force: the set has no Operation "db-0-dep-4"; open are db-0-dep-5`}},
 	"two mistakes": {func(s *set) { s.Spec.ACM, s.Spec.Template = "x", template(`{spec: {}}`) }, []string{

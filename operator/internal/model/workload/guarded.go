@@ -94,7 +94,7 @@ func (guarded) MayDelete(live Live, pod *v1alpha1.StatefulPod, present *corev1.P
 		return true, nil
 	}
 	for _, name := range w.ClaimNames(pod.Name) {
-		pvc, err := live.Claim(name)
+		pvc, err := live.PVC(name)
 		if err != nil {
 			return false, err
 		}

@@ -53,7 +53,7 @@ type Live interface {
 	Set() (*v1alpha1.LiStatefulSet, error)
 	// Workload is the object that owns a stand-in.
 	Workload(standIn *v1alpha1.LiStatefulSet) (*guard.Workload, error)
-	Claim(name string) (*corev1.PersistentVolumeClaim, error)
+	PVC(name string) (*corev1.PersistentVolumeClaim, error)
 }
 
 // Of returns the Kind of a set. A nil set counts as no stand-in.

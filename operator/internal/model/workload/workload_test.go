@@ -65,7 +65,7 @@ func (c *cluster) Workload(*v1alpha1.LiStatefulSet) (*guard.Workload, error) {
 	return guard.Read(c.workload)
 }
 
-func (c *cluster) Claim(string) (*corev1.PersistentVolumeClaim, error) { return c.claim, nil }
+func (c *cluster) PVC(string) (*corev1.PersistentVolumeClaim, error) { return c.claim, nil }
 
 func TestMayDelete(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -83,7 +83,7 @@ func TestTheAnswerToAMark(t *testing.T) {
 		},
 		"asked, and no answer": {
 			newYard(temporary).pod("db-0").operation(v1alpha1.Disrupt, "db-0", v1alpha1.Waiting), Waiting, 1,
-			"acm.not_asked: ns/db-0: nobody was asked yet",
+			"acm.not_asked: ns/db-0: the ACM has not been asked yet",
 		},
 		"deferred": {
 			newYard(temporary).pod("db-0").pod("db-1").
@@ -93,7 +93,7 @@ func TestTheAnswerToAMark(t *testing.T) {
 		},
 		"under way": {
 			newYard(temporary).pod("db-0").operation(v1alpha1.Disrupt, "db-0", v1alpha1.Acting), Waiting, 1,
-			"maintenance.underway: ns/db-0: remove of Operation op-db-0 is approved and goes on",
+			"maintenance.underway: ns/db-0: remove of Operation op-db-0 is approved and in progress",
 		},
 		"a rebuild needs the old disk": {
 			&yard{NodeView{Node: permanent.Node, Now: noon, Rebuilding: newYard(permanent).statefulPod("db-0", nil).StatefulPods}}, Waiting, 1,

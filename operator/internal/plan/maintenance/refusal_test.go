@@ -69,7 +69,7 @@ func TestAnEvictionIsRecordedHalfAMinuteApartAndForEachPod(t *testing.T) {
 }
 
 func TestTheRefusalSaysWhoWaitsForWhatSinceWhenAndWhereToLook(t *testing.T) {
-	const head = "pod db-0 leaves its node when its policy approves; keep asking. "
+	const head = "eviction of pod db-0 is waiting for policy approval and can be retried. "
 	at := metav1.NewTime(noon.Add(-time.Minute))
 	operation := func(kind v1alpha1.OperationType, pod string, i v1alpha1.InstanceStatus) v1alpha1.Operation {
 		i.Pod, i.Since = pod, &at
@@ -82,21 +82,21 @@ func TestTheRefusalSaysWhoWaitsForWhatSinceWhenAndWhereToLook(t *testing.T) {
 		operations []v1alpha1.Operation
 		want       string
 	}{
-		"nothing yet": {nil, "The operator is told and creates an Operation for it: kubectl get op -n shop"},
+		"nothing yet": {nil, "The operator is creating an Operation for it. Details: kubectl get op -n shop"},
 		"a policy": {
 			[]v1alpha1.Operation{
 				operation(v1alpha1.Deployment, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Waiting}),
 				operation(v1alpha1.Disrupt, "db-1", v1alpha1.InstanceStatus{State: v1alpha1.Denied}),
 				operation(v1alpha1.Disrupt, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Waiting, Reasons: quorum}),
 			},
-			"Waiting for quorum.majority: 1 of 3 voters would be up, 2 needed, since 2026-01-05T11:59:00Z: kubectl get op -n shop db-0-dis-1",
+			"Waiting for quorum.majority: 1 of 3 voters would be up, 2 needed, since 2026-01-05T11:59:00Z. Details: kubectl get op -n shop db-0-dis-1",
 		},
 		"an operation in its way": {
 			[]v1alpha1.Operation{
 				operation(v1alpha1.Disrupt, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Succeeded}),
 				operation(v1alpha1.Deployment, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Verifying}),
 			},
-			"Verifying, since 2026-01-05T11:59:00Z: kubectl get op -n shop db-0-dep-1",
+			"Verifying, since 2026-01-05T11:59:00Z. Details: kubectl get op -n shop db-0-dep-1",
 		},
 	} {
 		r := asked(newScene(aNode("n1")))

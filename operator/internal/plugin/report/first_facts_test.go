@@ -110,7 +110,7 @@ func TestWhyTellsWhatToWriteForMembersThatAreNotVisible(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, why.Causes, 1)
 	require.Equal(t, "write a password", why.Causes[0].Reasons[0].Message)
-	require.Equal(t, "the ACM sees the members; the cause says what to write", why.Causes[0].EndsWhen)
+	require.Equal(t, "the ACM sees the members; the message says what to configure", why.Causes[0].EndsWhen)
 
 	why, err = reporterOf(t, metav1.ConditionUnknown).Why(t.Context(), "set/db")
 	require.NoError(t, err)
