@@ -188,7 +188,7 @@ func (a *ACM) newApplication(n applicationKey) *application {
 	expires := cmp.Or(a.o.ExpiresAfter, evaluator.DefaultExpiresAfter)
 	app.evaluator = evaluator.New(evaluator.Deps{
 		Policies: a.bundles, Facts: app, Clock: a.o.Clock, Log: a, NewID: a.newID, ExpiresAfter: expires,
-		BatchBudget: evaluator.DefaultBatchBudget,
+		BatchTimeout: evaluator.DefaultBatchTimeout,
 		Notify: func(cause string) {
 			switch {
 			case a.o.Notify != nil:

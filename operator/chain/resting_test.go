@@ -106,20 +106,20 @@ func (w *world) compareSetPlans(at string) int {
 	in := setplan.Input{
 		Set: &all(w, &v1alpha1.LiStatefulSetList{}).Items[0], Revisions: all(w, &v1alpha1.RevisionList{}).Items,
 		Indexes: all(w, &v1alpha1.PodIndexList{}).Items, Operations: w.operations(), StatefulPods: w.statefulPods(),
-		Services: all(w, &corev1.ServiceList{}).Items, Budgets: all(w, &policyv1.PodDisruptionBudgetList{}).Items,
-		Claims: all(w, &corev1.PersistentVolumeClaimList{}).Items, Pods: all(w, &corev1.PodList{}).Items, Now: w.clock.Now(),
+		Services: all(w, &corev1.ServiceList{}).Items, PDBs: all(w, &policyv1.PodDisruptionBudgetList{}).Items,
+		PVCs: all(w, &corev1.PersistentVolumeClaimList{}).Items, Pods: all(w, &corev1.PodList{}).Items, Now: w.clock.Now(),
 	}
 	whole := setplan.Make(in)
-	for name, block := range whole.Resting {
-		for _, resting := range []map[string]*setplan.Block{{name: block}, whole.Resting} {
+	for name, block := range whole.IdleBlocks {
+		for _, resting := range []map[string]*setplan.Block{{name: block}, whole.IdleBlocks} {
 			part := in
-			part.Resting = slices.Collect(maps.Values(resting))
+			part.IdleBlocks = slices.Collect(maps.Values(resting))
 			part.Indexes, part.Operations, part.StatefulPods = awake(in.Indexes, resting), awake(in.Operations, resting), awake(in.StatefulPods, resting)
-			part.Claims, part.Pods = awake(in.Claims, resting), awake(in.Pods, resting)
+			part.PVCs, part.Pods = awake(in.PVCs, resting), awake(in.Pods, resting)
 			require.Equal(w, whole, setplan.Make(part), at)
 		}
 	}
-	return len(whole.Resting)
+	return len(whole.IdleBlocks)
 }
 
 // compareOperationPlans returns how many blocks were left out, and how many steps.

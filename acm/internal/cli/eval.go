@@ -215,7 +215,7 @@ func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snaps
 	e := evaluator.New(evaluator.Deps{
 		Policies: policies, Facts: source, Clock: fakeClock, Log: log, NewID: newID,
 		Notify:       func(string) {},
-		ExpiresAfter: evaluator.DefaultExpiresAfter, BatchBudget: time.Minute,
+		ExpiresAfter: evaluator.DefaultExpiresAfter, BatchTimeout: time.Minute,
 	})
 
 	fakeClock.SetTime(earliestCollection(source.Snapshot(), now).Add(-time.Second))

@@ -132,7 +132,7 @@ func baseBundleOf(p *v1alpha1.Policy, policyDir, bundlePath string) (*bundle.Con
 	case p.Spec.Bundle.Files == nil:
 		return nil, errors.New("spec.bundle: the Policy does not contain the bundle's files; use the bundle's folder or tarball (with acm export, as --bundle), or run kubectl apply --dry-run=server")
 	}
-	return teampolicy.Inline(p.Spec.Bundle)
+	return teampolicy.InlineBundle(p.Spec.Bundle)
 }
 
 // writeFolder writes the files into dir. It refuses a folder that is not empty, so it overwrites nothing.

@@ -124,7 +124,7 @@ func printPolicy(ctx context.Context, out, warnings io.Writer, dir string, p *v1
 			p.Spec.Bundle.Files[rel] = string(raw)
 		}
 	}
-	if _, err := teampolicy.Inline(p.Spec.Bundle); err != nil {
+	if _, err := teampolicy.InlineBundle(p.Spec.Bundle); err != nil {
 		return fmt.Errorf("%w, or add --without-tests", err)
 	}
 	text, err := yaml.Marshal(p)

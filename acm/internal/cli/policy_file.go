@@ -148,7 +148,7 @@ func loadPolicyObject(ctx context.Context, gate bundle.Gate, file string, p *v1a
 	}
 	loaded, report, err := loadPolicyOnBundle(ctx, gate, content, p)
 	if err == nil {
-		loaded.Bundle.Warnings = append(loaded.Bundle.Warnings, teampolicy.ActionDoubts(p.Spec.Actions, loaded)...)
+		loaded.Bundle.Warnings = append(loaded.Bundle.Warnings, teampolicy.ActionWarnings(p.Spec.Actions, loaded)...)
 	}
 	return loaded, report, err
 }

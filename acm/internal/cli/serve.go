@@ -101,7 +101,7 @@ is refused. Without them nothing is encrypted, which is safe only on a single ma
 	f.BoolVar(&o.podSecrets, "pod-secrets", true, "log in with the password and the CA that a pod's own spec names, if neither a Policy nor --secrets has credentials")
 	f.DurationVar(&o.expiresAfter, "expires-after", evaluator.DefaultExpiresAfter, "how long an approval may be acted on; give all replicas the same value")
 	f.DurationVar(&o.drainUnseenAfter, "drain-unseen-after", 0, "once no member of an application has been seen for this long, missing facts about its members no longer block its drains. Known objections still block them; 0: never")
-	f.DurationVar(&o.evaluationCPULimit, "evaluation-budget", engine.DefaultBudget, "CPU time that one evaluation may use. On a busy machine it may take twenty times as long by the clock")
+	f.DurationVar(&o.evaluationCPULimit, "evaluation-budget", engine.DefaultCPULimit, "CPU time that one evaluation may use. On a busy machine it may take twenty times as long by the clock")
 	requireFlags(cmd, "bundles")
 	return cmd
 }

@@ -103,7 +103,7 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 	observed := map[types.NamespacedName]bool{}
 	for i := range sets {
 		observed[client.ObjectKeyFromObject(&sets[i])] = guard.HoldsNothing(&sets[i])
-		if owner, ok := guard.Held(&sets[i]); ok {
+		if owner, ok := guard.FullyGuardedWorkload(&sets[i]); ok {
 			held[owner] = true
 		}
 	}
@@ -134,7 +134,7 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 		}
 	}
 	for i := range sets {
-		_, ok := guard.Held(&sets[i])
+		_, ok := guard.FullyGuardedWorkload(&sets[i])
 		if guard.IsGroup(&sets[i]) && !guard.HoldsNothing(&sets[i]) {
 			byName[client.ObjectKeyFromObject(&sets[i])] = ok
 		}

@@ -86,7 +86,7 @@ func waitReasonOf(set *v1alpha1.LiStatefulSet, step wait) string {
 		return stalled.Reason
 	}
 	for _, kind := range blockingConditions {
-		if c := meta.FindStatusCondition(conditions, kind); c != nil && c.Status == metav1.ConditionFalse && listatefulset.Holds(c) {
+		if c := meta.FindStatusCondition(conditions, kind); c != nil && c.Status == metav1.ConditionFalse && listatefulset.PreventsStable(c) {
 			return kind
 		}
 	}

@@ -31,14 +31,14 @@ type Approvals struct {
 	clock clock.PassiveClock
 
 	mu         sync.Mutex
-	byDecision map[string]*approval.Held
+	byDecision map[string]*approval.Tracked
 	// byApplication has the same approvals, by decision.
-	byApplication map[types.NamespacedName]map[string]*approval.Held
+	byApplication map[types.NamespacedName]map[string]*approval.Tracked
 }
 
 // NewApprovals returns an empty Approvals.
 func NewApprovals(c clock.PassiveClock) *Approvals {
-	return &Approvals{clock: c, byDecision: map[string]*approval.Held{}, byApplication: map[types.NamespacedName]map[string]*approval.Held{}}
+	return &Approvals{clock: c, byDecision: map[string]*approval.Tracked{}, byApplication: map[types.NamespacedName]map[string]*approval.Tracked{}}
 }
 
 // Receive registers an approval; one that is registered already stays as it is.
@@ -49,9 +49,9 @@ func (a *Approvals) Receive(received approval.Approval) {
 		return
 	}
 	if a.byApplication[received.Application] == nil {
-		a.byApplication[received.Application] = map[string]*approval.Held{}
+		a.byApplication[received.Application] = map[string]*approval.Tracked{}
 	}
-	h := &approval.Held{Approval: received, Phase: approval.Received}
+	h := &approval.Tracked{Approval: received, Phase: approval.Received}
 	a.byDecision[h.Decision] = h
 	a.byApplication[h.Application][h.Decision] = h
 }
@@ -132,22 +132,22 @@ func (a *Approvals) deleteLocked(decision string) {
 }
 
 // Get returns an approval.
-func (a *Approvals) Get(decision string) (approval.Held, bool) {
+func (a *Approvals) Get(decision string) (approval.Tracked, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	h := a.byDecision[decision]
 	if h == nil {
-		return approval.Held{}, false
+		return approval.Tracked{}, false
 	}
 	return *h, true
 }
 
 // Of lists an application's approvals, ordered by decision.
-func (a *Approvals) Of(application types.NamespacedName) []approval.Held {
+func (a *Approvals) Of(application types.NamespacedName) []approval.Tracked {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	all := a.byApplication[application]
-	held := make([]approval.Held, 0, len(all))
+	held := make([]approval.Tracked, 0, len(all))
 	for _, decision := range slices.Sorted(maps.Keys(all)) {
 		held = append(held, *all[decision])
 	}

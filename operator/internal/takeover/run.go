@@ -96,7 +96,7 @@ func (m *move) runNextStep(ctx context.Context) (bool, error) {
 	switch {
 	case j == nil && guard.IsGroup(v.standIn):
 		return false, fmt.Errorf("%s is a group of pods that Policy %s selects, and %s creates them; %s moves only a %s, so leave them as they are",
-			m.Name, v.standIn.Spec.Policy, guard.Maker(v.standIn), m.commandName(), fromKind)
+			m.Name, v.standIn.Spec.Policy, guard.PodCreator(v.standIn), m.commandName(), fromKind)
 	case j != nil && j.Command != m.commandName():
 		return false, fmt.Errorf("a %s of %s is not finished; run kubectl assent %[1]s %[2]s first", j.Command, m.Name)
 	case j != nil && from != nil && from.GetUID() != j.From:

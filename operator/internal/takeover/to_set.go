@@ -215,7 +215,7 @@ func checkStatefulSetPods(v *view, set *v1alpha1.LiStatefulSet, r *report) {
 // avoidSecondPDB turns the set's own PDB off if another one selects the pods: Kubernetes fails every eviction of a pod that has two.
 func avoidSecondPDB(v *view, set *v1alpha1.LiStatefulSet, r *report) {
 	for _, b := range v.pdbs.Items {
-		if !selectorMatches(b.Spec.Selector, withoutReservedKeys(v.statefulSet.Spec.Template.Labels)) || b.Name == listatefulset.BudgetName(set) {
+		if !selectorMatches(b.Spec.Selector, withoutReservedKeys(v.statefulSet.Spec.Template.Labels)) || b.Name == listatefulset.PDBName(set) {
 			continue
 		}
 		set.Spec.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone}

@@ -37,16 +37,16 @@ const (
 func (e *evictions) recordEviction(ctx context.Context, request plan.EvictionRequest, r *plan.Refusal) (taken bool, err error) {
 	spod := request.StatefulPod
 	eviction := *r.Record
-	if r.Once || r.Tainted {
+	if r.MayNotRetry || r.Tainted {
 		reads := &kube.Reads{From: e.Cached, Namespace: spod.Namespace}
 		if r.Tainted {
 			reads.From = e.Live // the last refusal was not kept waiting, so the cache may lack its record
 		}
 		set := kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, client.MatchingLabels{v1alpha1.LabelSet: spod.Spec.Set})
-		eviction.Lapsed = reads.Err != nil || request.Served(set.Items)
+		eviction.Lapsed = reads.Err != nil || request.JustEvictedAnother(set.Items)
 	}
 	recordErr := e.writeRecord(ctx, spod, eviction)
-	if !r.Once || eviction.Lapsed {
+	if !r.MayNotRetry || eviction.Lapsed {
 		return false, recordErr
 	}
 	key := client.ObjectKeyFromObject(spod)
@@ -71,7 +71,7 @@ func (e *evictions) recordEviction(ctx context.Context, request plan.EvictionReq
 
 // removalGranted reports whether the StatefulPod has a grant to remove the evicted Pod.
 func removalGranted(spod *v1alpha1.StatefulPod, eviction plan.Eviction) bool {
-	return statefulpod.Removing(spod.Spec.Grant) && spod.Spec.Grant.PodUID == eviction.PodUID
+	return statefulpod.GrantDisruptsPod(spod.Spec.Grant) && spod.Spec.Grant.PodUID == eviction.PodUID
 }
 
 // podStillRuns reports whether the evicted Pod exists and is not terminating. It is also false after a failed read.
@@ -95,7 +95,7 @@ func (e *evictions) waitForRemoval(ctx context.Context, key client.ObjectKey, ev
 
 // markEnded records that the caller was told the end of its eviction, by a success or a 404.
 func (e *evictions) markEnded(ctx context.Context, request plan.EvictionRequest) error {
-	eviction := request.Awaited()
+	eviction := request.PendingEviction()
 	if eviction == nil {
 		return nil
 	}

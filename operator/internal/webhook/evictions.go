@@ -127,11 +127,11 @@ func (e *evictions) decideEviction(ctx context.Context, req admission.Request, e
 		request.DryRun = isDryRun(req, eviction)
 		request.GracePeriodSeconds = ptr.Deref(eviction.DeleteOptions, metav1.DeleteOptions{}).GracePeriodSeconds
 		refusal = plan.ToRefusal(request)
-		if refusal != nil && !refusal.Gone && !refusal.Once {
+		if refusal != nil && !refusal.Gone && !refusal.MayNotRetry {
 			break
 		}
 	}
-	if refusal != nil && refusal.Foresee {
+	if refusal != nil && refusal.NeedsPreview {
 		refusal = e.previewEviction(ctx, request)
 	}
 	if !request.DryRun {
@@ -312,7 +312,7 @@ func (e *evictions) readRequest(ctx context.Context, r client.Reader, s eviction
 		return request, nil
 	}
 	if request.Guarded != "" && pod.Spec.NodeName == "" {
-		request.Changes, err = e.mayChangeRevision(ctx, r, s, pod)
+		request.MayChangeRevision, err = e.mayChangeRevision(ctx, r, s, pod)
 		if err != nil {
 			return request, err
 		}

@@ -164,9 +164,9 @@ func (s *sets) dryRunTemplates(ctx context.Context, set *v1alpha1.LiStatefulSet,
 		err := kube.Create(ctx, s.Writer, pod, t.Unknown, client.DryRunAll)
 		addDryRunResult(ctx, v, path, "pod", err)
 	}
-	for _, path := range slices.Sorted(maps.Keys(v.Claims)) {
-		pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{GenerateName: set.Name + "-", Namespace: set.Namespace}, Spec: v.Claims[path].Spec}
-		fields, err := unknownfields.OfClaim(v.Claims[path])
+	for _, path := range slices.Sorted(maps.Keys(v.PVCTemplates)) {
+		pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{GenerateName: set.Name + "-", Namespace: set.Namespace}, Spec: v.PVCTemplates[path].Spec}
+		fields, err := unknownfields.OfPVCTemplate(v.PVCTemplates[path])
 		if err == nil {
 			err = kube.Create(ctx, s.Writer, pvc, fields, client.DryRunAll)
 		}

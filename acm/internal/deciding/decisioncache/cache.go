@@ -96,7 +96,7 @@ func (c *Decisions) Decided(e contract.Entry) {
 	switch {
 	case d.Verdict == decision.Approve || d.Forced:
 		s.moveTo(&c.past)
-	case d.Question == nil:
+	case d.Input == nil:
 		s.moveTo(&c.brief)
 	default:
 		s.moveTo(&c.current)
@@ -131,7 +131,7 @@ func (c *Decisions) shrinkQueues() {
 	for c.current.free < 0 {
 		s := c.current.oldestSlot()
 		brief := *s.Decision // readers may hold the old one
-		brief.Question = nil
+		brief.Input = nil
 		brief.Facts = nil
 		brief.Ages = nil
 		s.Decision = &brief

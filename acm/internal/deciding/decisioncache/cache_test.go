@@ -66,8 +66,8 @@ func TestTenThousandWaitingPodsKeepTheirReasonsBesideAnyNumberOfApprovals(t *tes
 	}
 	require.NotNil(t, c.Newest(ledger, "capped", ""))
 	require.Equal(t, "window.closed", c.Newest(ledger, "waits-0", "").Reasons[0].Code)
-	require.Nil(t, c.Newest(ledger, "waits-0", "").Question, "there is no room for all questions")
-	require.NotNil(t, c.Newest(ledger, "waits-9999", "").Question)
+	require.Nil(t, c.Newest(ledger, "waits-0", "").Input, "there is no room for all questions")
+	require.NotNil(t, c.Newest(ledger, "waits-9999", "").Input)
 	require.Nil(t, c.Newest(ledger, "goes-0", ""))
 	require.NotNil(t, c.Newest(ledger, "goes-19999", ""))
 }

@@ -20,8 +20,8 @@ type Decision struct {
 	Count   int
 	// Forced is true if a person's override granted the step, whatever the verdict.
 	Forced bool
-	// Question is nil if the policy was not evaluated, or if the cache had no room for the input.
-	Question *decision.Question
+	// Input is nil if the policy was not evaluated, or if the cache had no room for the input.
+	Input *decision.Question
 	// Facts are what the policy read, as the decision log has them. A whole snapshot would be too large to keep.
 	Facts []decisionlog.Fact
 	Ages  []decisionlog.Age
@@ -33,7 +33,7 @@ type Decision struct {
 func decisionOf(e contract.Entry, mask decisionlog.Mask) *Decision {
 	d := &Decision{
 		Decision: e.Decision, Time: e.Time, Application: e.Application, FirstID: e.Decision.ID, Since: e.Time, Count: 1,
-		Forced: e.Forced != nil, Question: e.Question,
+		Forced: e.Forced != nil, Input: e.Question,
 	}
 	if e.Reads != nil {
 		d.Facts = decisionlog.FactsOf(e, mask, decisionlog.MaxFacts)
@@ -52,7 +52,7 @@ func decisionOf(e contract.Entry, mask decisionlog.Mask) *Decision {
 
 // Record returns the decision as a record of the decision log, with the fields that a replay needs.
 func (d *Decision) Record() *decisionlog.Record {
-	r := decisionlog.RecordOf(contract.Entry{Time: d.Time, Application: d.Application, Decision: d.Decision, Question: d.Question}, nil, 0)
+	r := decisionlog.RecordOf(contract.Entry{Time: d.Time, Application: d.Application, Decision: d.Decision, Question: d.Input}, nil, 0)
 	r.Facts = d.Facts
 	return &r
 }
@@ -88,7 +88,7 @@ func (d *Decision) estimatedBytes() int {
 	for _, f := range d.Facts {
 		n += entryBytes + len(f.Path) + len(f.Value)
 	}
-	if q := d.Question; q != nil {
+	if q := d.Input; q != nil {
 		n += inputBytes + entryBytes*(2*len(q.InFlight)+len(q.Application.Sets)+len(q.Disabled))
 		if q.History != nil {
 			n += numberBytes * len(q.History.Approved)

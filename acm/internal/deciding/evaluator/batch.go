@@ -109,9 +109,9 @@ type batch struct {
 // timeForBatch returns how long the evaluations of one request may take. A quarter of the caller's time is left for the response.
 func (ev *Evaluator) timeForBatch(ctx context.Context) time.Duration {
 	if deadline, has := ctx.Deadline(); has {
-		return min(ev.BatchBudget, time.Until(deadline)*3/4) //nolint:forbidigo // contexts end by the real clock
+		return min(ev.BatchTimeout, time.Until(deadline)*3/4) //nolint:forbidigo // contexts end by the real clock
 	}
-	return ev.BatchBudget
+	return ev.BatchTimeout
 }
 
 // newBatch prepares the evaluation of one request. It begins a new round, unless the previous request ran out of time with the same

@@ -26,8 +26,8 @@ type Deps struct {
 	Notify func(cause string)
 	// ExpiresAfter is how long an approval may be acted on, counted from the send of the request.
 	ExpiresAfter time.Duration
-	// BatchBudget bounds the evaluations of one request. The remaining steps are deferred.
-	BatchBudget time.Duration
+	// BatchTimeout bounds the evaluations of one request. The remaining steps are deferred.
+	BatchTimeout time.Duration
 	// DrainUnseenAfter is how long an application's members must be unseen before missing facts stop blocking its drains. 0 is never.
 	DrainUnseenAfter time.Duration
 }
@@ -35,7 +35,7 @@ type Deps struct {
 // Defaults of Deps.
 const (
 	DefaultExpiresAfter = 30 * time.Second
-	DefaultBatchBudget  = 1500 * time.Millisecond
+	DefaultBatchTimeout = 1500 * time.Millisecond
 )
 
 // Evaluator decides for one application. Safe for concurrent use: requests are taken one after the other.

@@ -320,7 +320,7 @@ func TestABatchThatRunsOutOfTimeDefersTheRest(t *testing.T) {
 	c := newFixture(t)
 	c.cap = 5
 	c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome {
-		c.clock.Step(DefaultBatchBudget)
+		c.clock.Step(DefaultBatchTimeout)
 		return decision.Outcome{Approve: true}
 	}
 	ds := c.ask(waits(1), waits(2))
@@ -333,7 +333,7 @@ func TestEveryPodGetsItsTurnHoweverOftenTimeRunsOut(t *testing.T) {
 	c := newFixture(t)
 	asked := map[string]int{}
 	c.policy.answer = func(q *decision.Question, _ *facts.Snapshot) decision.Outcome {
-		c.clock.Step(DefaultBatchBudget)
+		c.clock.Step(DefaultBatchTimeout)
 		asked[q.Target.Pod]++
 		return decision.Outcome{Approve: q.Target.Pod == "a-0"}
 	}
@@ -356,7 +356,7 @@ func TestEveryPodGetsItsTurnHoweverOftenTimeRunsOut(t *testing.T) {
 // An answer that comes after its deadline is none, so a caller in a hurry would never get any.
 func TestABatchEndsBeforeItsCallersDeadline(t *testing.T) {
 	c := newFixture(t)
-	c.cap, c.evaluator.BatchBudget = 5, time.Hour
+	c.cap, c.evaluator.BatchTimeout = 5, time.Hour
 	c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome {
 		c.clock.Step(time.Minute)
 		return decision.Outcome{Approve: true}

@@ -120,7 +120,7 @@ func newFixture(t require.TestingT) *fixture {
 			defer c.mu.Unlock()
 			c.notifications = append(c.notifications, cause)
 		},
-		ExpiresAfter: DefaultExpiresAfter, BatchBudget: DefaultBatchBudget,
+		ExpiresAfter: DefaultExpiresAfter, BatchTimeout: DefaultBatchTimeout,
 	})
 	c.collect()
 	return c

@@ -23,9 +23,9 @@ func (b *batch) policyWithoutFacts(fault *decision.SystemError) contract.Policy 
 	return bound
 }
 
-// Follow reconfigures the collectors for the policy's current manifest, or stops them if the policy is gone. So a Policy's credentials
+// ReconfigureCollectors reconfigures the collectors for the policy's current manifest, or stops them if the policy is gone. So a Policy's credentials
 // and addresses are no longer used once it is deleted, even before the next request.
-func (ev *Evaluator) Follow(name string) {
+func (ev *Evaluator) ReconfigureCollectors(name string) {
 	ev.turn <- struct{}{}
 	defer func() { <-ev.turn }()
 	manifest := contract.Manifest{Groups: ev.collected.Groups}

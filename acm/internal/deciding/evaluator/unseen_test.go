@@ -64,7 +64,7 @@ type blindDrain struct {
 
 func newBlindDrain(t *testing.T, policy contract.Policy) *blindDrain {
 	d := &blindDrain{fixture: newFixture(t), t: t, bound: judge.Bound{Policy: policy}, step: waits(0), pods: map[string]*facts.Pod{}}
-	d.evaluator.DrainUnseenAfter, d.evaluator.BatchBudget = unseenAfter, time.Hour
+	d.evaluator.DrainUnseenAfter, d.evaluator.BatchTimeout = unseenAfter, time.Hour
 	d.step.Type, d.step.Cause, d.step.CapUnit = decision.Disruption, "eviction", "0"
 	d.set.UnseenSince, d.caps = t0.Add(-unseenAfter), []decision.Cap{{Limit: 1}}
 	for i := range 5 {

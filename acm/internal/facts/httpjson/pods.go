@@ -136,7 +136,7 @@ func (c *Collector) memberWithoutAnswer(a ask.Answer[answer]) *facts.Member {
 		m.Unknown[field] = a.Refused + a.Failure
 	}
 	if a.Refused == "" {
-		a.Unanswered(m)
+		a.FillUnanswered(m)
 		if !c.fields["caught_up"] {
 			delete(m.Unknown, "caught_up")
 		}

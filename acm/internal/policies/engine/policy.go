@@ -20,8 +20,8 @@ import (
 	"assent.dev/assent/acm/internal/process/memory"
 )
 
-// DefaultBudget is how much CPU time one evaluation may use.
-const DefaultBudget = 100 * time.Millisecond
+// DefaultCPULimit is how much CPU time one evaluation may use.
+const DefaultCPULimit = 100 * time.Millisecond
 
 const probeCPULimit = 5 * time.Second
 
@@ -69,7 +69,7 @@ type perApplication struct {
 // evaluation; 0 means the default. The error is a bundle.Problems.
 func New(ctx context.Context, b *bundle.Bundle, cpuLimit time.Duration) (*Policy, error) {
 	if cpuLimit <= 0 {
-		cpuLimit = DefaultBudget
+		cpuLimit = DefaultCPULimit
 	}
 	data, err := ast.InterfaceToValue(b.Data)
 	if err != nil {

@@ -115,8 +115,8 @@ func (sys system) memberOf(s state, index int, pod *facts.Pod) *facts.Member {
 	}
 	if !m.reportsState() {
 		silence := silenceOf(m, pod)
-		silence.Unanswered(reported)
-		if silence.Errs() {
+		silence.FillUnanswered(reported)
+		if silence.EndedInError() {
 			reported.Error = silence.Failure
 		}
 		return reported

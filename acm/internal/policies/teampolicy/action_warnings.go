@@ -16,9 +16,9 @@ const libraryNeed = "leader.transfer"
 
 var usedParameter = regexp.MustCompile(`\{parameters\.([A-Za-z0-9_.-]+)\}`)
 
-// ActionDoubts returns a warning for each thing that would keep an action from ever being called. A rule may compute a name, so a name
+// ActionWarnings returns a warning for each thing that would keep an action from ever being called. A rule may compute a name, so a name
 // that no file has is not an error.
-func ActionDoubts(actions []v1alpha1.Action, rules *bundle.Loaded) (doubts bundle.Problems) {
+func ActionWarnings(actions []v1alpha1.Action, rules *bundle.Loaded) (doubts bundle.Problems) {
 	named := func(text string) bool {
 		for _, file := range rules.Content.Files {
 			if bytes.Contains(file, []byte(`"`+text+`"`)) {

@@ -67,7 +67,7 @@ func (r *Registry) Check(ctx context.Context, p *v1alpha1.Policy) (problems, war
 	for _, name := range sortedKeys(collectors) {
 		problems = append(problems, n.checkURLsReachable("collectors."+name+".settings", collectors[name].Settings)...)
 	}
-	return problems, slices.Concat(good.warnings, ActionDoubts(p.Spec.Actions, good.loaded))
+	return problems, slices.Concat(good.warnings, ActionWarnings(p.Spec.Actions, good.loaded))
 }
 
 // checkURLsReachable returns a problem for each url in a collector's settings that the dialer would refuse later.

@@ -186,7 +186,7 @@ func (s *site) rows() map[string]*facts.Pod {
 func (s *site) kind(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 	client := web.New(collectorapi.Credentials("", a, settings), a.Namespace)
 	return &ask.Each[any]{
-		Question: func(ctx context.Context, p *facts.Pod) (*any, error) {
+		Query: func(ctx context.Context, p *facts.Pod) (*any, error) {
 			address := ask.Address(p, portAnnotation(s.collector), s.hints.Ports[s.collector][0].IntValue())
 			answer := new(any)
 			return answer, client.Get(ctx, client.URL(address, "/"), answer)
@@ -195,7 +195,7 @@ func (s *site) kind(a decision.ApplicationRef, settings map[string]any) collecto
 			m := &facts.Member{Healthy: new(true), Unknown: map[string]string{}}
 			if answers["db-0"].Value == nil {
 				m.Healthy = nil
-				answers["db-0"].Unanswered(m)
+				answers["db-0"].FillUnanswered(m)
 			}
 			return &facts.Facts{Members: map[string]*facts.Member{"db-0": m}}
 		},

@@ -62,8 +62,8 @@ func setUp(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "default"), os.DirFS("../../../../bundles/default")))
 	bundletest.Write(t, dir, "freeze", bundleSaying("freeze", "platform.freeze"))
-	o := Options{Budget: time.Second, Clock: clock.RealClock{}, Log: logr.Discard(), Changed: func(string, string) {}, Kinds: map[string]collectorapi.Kind{"http": httpjson.Kind("")}}
-	o.Gate, o.Client, o.Dynamic = engine.Gate(library, o.Budget), kubernetes.NewForConfigOrDie(config), dynamic.NewForConfigOrDie(config)
+	o := Options{EvaluationCPU: time.Second, Clock: clock.RealClock{}, Log: logr.Discard(), Changed: func(string, string) {}, Kinds: map[string]collectorapi.Kind{"http": httpjson.Kind("")}}
+	o.Gate, o.Client, o.Dynamic = engine.Gate(library, o.EvaluationCPU), kubernetes.NewForConfigOrDie(config), dynamic.NewForConfigOrDie(config)
 	o.Gate.Untested = true
 	o.Bundles = bundle.NewManager(bundle.Options{Dir: dir, Gate: o.Gate, Clock: clock.RealClock{}})
 	require.NoError(t, o.Bundles.Scan(t.Context(), false))

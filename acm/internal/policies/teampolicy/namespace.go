@@ -133,7 +133,7 @@ func (n *namespace) loadContent(ctx context.Context, c *bundle.Content, last *bu
 			loaded, _, err = o.Gate.Load(ctx, c)
 			took = o.Clock.Since(began)
 		} else {
-			loaded, took, err = sandboxed.Load(ctx, n.name, c, o.Budget)
+			loaded, took, err = sandboxed.Load(ctx, n.name, c, o.EvaluationCPU)
 		}
 		n.cpuLimiter().ReserveN(o.Clock.Now(), int(min(took, loadBurst).Milliseconds()))
 		if err == nil {

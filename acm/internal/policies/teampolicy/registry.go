@@ -40,9 +40,9 @@ type Options struct {
 	Floor   string
 	// Gate loads the Policies that only set thresholds.
 	Gate bundle.Gate
-	// Budget bounds the CPU time of one evaluation of a team's rules.
-	Budget time.Duration
-	Reach  Reach
+	// EvaluationCPU bounds the CPU time of one evaluation of a team's rules.
+	EvaluationCPU time.Duration
+	Reach         Reach
 	// Secrets is the directory of --secrets.
 	Secrets string
 	// PodSecrets allows the ACM to search the specs of pods for logins and certificates.

@@ -58,7 +58,7 @@ func (n *namespace) fetchBundle(ctx context.Context, s *v1alpha1.BundleSource) (
 			waitForChange = func(ctx context.Context) { await.Sleep(ctx, n.registry.o.Clock, pollInterval(s)) }
 		}
 	default:
-		c, err = Inline(s)
+		c, err = InlineBundle(s)
 		return c, waitForever, err
 	}
 	if err == nil {
@@ -67,8 +67,8 @@ func (n *namespace) fetchBundle(ctx context.Context, s *v1alpha1.BundleSource) (
 	return c, waitForChange, withFieldNames(err)
 }
 
-// Inline returns the bundle in a Policy's own files, verified.
-func Inline(s *v1alpha1.BundleSource) (*bundle.Content, error) {
+// InlineBundle returns the bundle in a Policy's own files, verified.
+func InlineBundle(s *v1alpha1.BundleSource) (*bundle.Content, error) {
 	key, err := keyOf(s)
 	if err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ type timelineEntry struct {
 func timelineEntryOf(d *decisioncache.Decision) timelineEntry {
 	return timelineEntry{
 		ID: d.FirstID, Since: d.Since, Time: d.Time, Count: d.Count, Pod: d.Pod, Operation: d.Operation, Type: d.Type, Stage: d.Stage,
-		Verdict: d.Verdict, Forced: d.Forced, Reasons: reasonsOf(d.Reasons), Triable: d.Question != nil,
+		Verdict: d.Verdict, Forced: d.Forced, Reasons: reasonsOf(d.Reasons), Triable: d.Input != nil,
 	}
 }
 
@@ -61,7 +61,7 @@ func (c *Console) timelineView(_ context.Context, seen server.Seen, q query) any
 func (c *Console) findDecision(seen server.Seen, q query) *decisioncache.Decision {
 	all := c.o.Server.Recent().Timeline(seen.Application, q.Pod)
 	i := slices.IndexFunc(all, func(d *decisioncache.Decision) bool {
-		return d.FirstID == q.Decision || (q.Decision == "" && d.Question != nil)
+		return d.FirstID == q.Decision || (q.Decision == "" && d.Input != nil)
 	})
 	if i < 0 {
 		return nil

@@ -28,7 +28,7 @@ type trialStart struct {
 // none. It never includes live facts, because a trial could read the masked ones.
 func (c *Console) inputView(_ context.Context, seen server.Seen, q query) any {
 	d := c.findDecision(seen, q)
-	if d == nil || d.Question == nil {
+	if d == nil || d.Input == nil {
 		return nil
 	}
 	key := c.o.Server.Resolve(d.Application.Namespace, d.Application.Policy)
@@ -37,7 +37,7 @@ func (c *Console) inputView(_ context.Context, seen server.Seen, q query) any {
 		return nil
 	}
 	out := trialStart{
-		Decision: timelineEntryOf(d), Policy: key, Folder: loaded.Content.Name, Input: inputText(d.Question, ""),
+		Decision: timelineEntryOf(d), Policy: key, Folder: loaded.Content.Name, Input: inputText(d.Input, ""),
 		Files: slices.DeleteFunc(filesOf(loaded.Content), func(f file) bool { return f.TooLarge || !bundle.Editable(f.Name) }),
 	}
 	for _, f := range d.Facts {

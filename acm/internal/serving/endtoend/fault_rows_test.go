@@ -55,7 +55,7 @@ var faults = []fault{
 	{part: "policy", name: "two rules give one document two values", rules: lines + "size := 1 if " + here + "\n\nsize := 2 if input.operation.index == 1\n\napprove if size == 1\n"},
 	{part: "policy", name: "a built-in fails in a rule that would deny", rules: approves + "\ndeny contains {\"code\": \"db.old\", \"message\": \"too old\"} if {\n\t" + here + "\n\tto_number(input.operation.pod) > 3\n}\n"},
 	{part: "policy", name: "an output is undefined for this question", rules: "deny := set() if input.operation.pod != \"db-1\"\n\ndefer := set()\n\napprove if acm.clear\n"},
-	{part: "policy", name: "a rule does not come to an end", budget: engine.DefaultBudget,
+	{part: "policy", name: "a rule does not come to an end", budget: engine.DefaultCPULimit,
 		rules: lines + "approve if {\n\t" + here + "\n\tsome i in numbers.range(1, 10000)\n\tsome j in numbers.range(1, 10000)\n\ti * j < 0\n}\n"},
 	{part: "policy", name: "a rule makes a number of a gigabyte", rules: lines + "approve if {\n\t" + here + "\n\tbits.lsh(1, 8000000000) > 0\n}\n"},
 	{part: "policy", name: "a rule makes a text of 18 megabytes", rules: lines + "long := sprintf(\"%1000000d\", [1])\n\napprove if {\n\t" + here + "\n\tcount(sprintf(\"%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s%[1]s\", [long])) > 0\n}\n"},

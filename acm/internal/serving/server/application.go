@@ -132,7 +132,7 @@ func (s *Server) findOrStartLocked(ref decision.ApplicationRef) *application {
 func (s *Server) evaluatorDeps(namespace string, source contract.Facts, notify func(cause string)) evaluator.Deps {
 	return evaluator.Deps{
 		Policies: s.PoliciesIn(namespace), Facts: source, Clock: s.o.Clock, Log: s.log, NewID: s.o.NewID, Notify: notify,
-		ExpiresAfter: s.o.ExpiresAfter, BatchBudget: s.o.BatchTimeout, DrainUnseenAfter: s.o.DrainUnseenAfter,
+		ExpiresAfter: s.o.ExpiresAfter, BatchTimeout: s.o.BatchTimeout, DrainUnseenAfter: s.o.DrainUnseenAfter,
 	}
 }
 

@@ -48,7 +48,7 @@ func FuzzEvaluateRequest(f *testing.F) {
 		p, ids := approving(), 0
 		j := evaluator.New(evaluator.Deps{
 			Policies: p, Facts: &source{Store: store}, Clock: clocktesting.NewFakeClock(start), Log: ignore{},
-			NewID: func() string { ids++; return fmt.Sprint(ids) }, Notify: func(string) {}, ExpiresAfter: evaluator.DefaultExpiresAfter, BatchBudget: evaluator.DefaultBatchBudget,
+			NewID: func() string { ids++; return fmt.Sprint(ids) }, Notify: func(string) {}, ExpiresAfter: evaluator.DefaultExpiresAfter, BatchTimeout: evaluator.DefaultBatchTimeout,
 		})
 		for range 2 {
 			answer := ResponseOf(j.Evaluate(context.Background(), StateOf(r)), "")

@@ -162,7 +162,7 @@ func (s *Server) startWatchedApplication(ctx context.Context, ref decision.Appli
 	if !own {
 		return nil
 	}
-	a.evaluator.Follow(ref.Policy)
+	a.evaluator.ReconfigureCollectors(ref.Policy)
 	policy, fault := s.PoliciesIn(ref.Namespace).Policy(ref.Policy)
 	if fault != nil {
 		return a

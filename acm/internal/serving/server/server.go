@@ -100,7 +100,7 @@ func New(o Options) *Server {
 
 func withDefaults(o Options) Options {
 	o.ExpiresAfter = cmp.Or(o.ExpiresAfter, evaluator.DefaultExpiresAfter)
-	o.BatchTimeout = cmp.Or(o.BatchTimeout, evaluator.DefaultBatchBudget)
+	o.BatchTimeout = cmp.Or(o.BatchTimeout, evaluator.DefaultBatchTimeout)
 	return o
 }
 

@@ -58,7 +58,7 @@ func (s *Server) PolicyChanged(namespace, name string) {
 	for _, a := range s.applicationsSnapshot() {
 		ref, _ := a.refAndLastRequest()
 		if ref.Namespace == namespace && ref.Policy == name {
-			a.evaluator.Follow(name)
+			a.evaluator.ReconfigureCollectors(name)
 		}
 	}
 	s.notifyBundleChanged(func(in, policy string) bool { return in == namespace && policy == name })

@@ -109,7 +109,7 @@ func (k *cluster) buildMember(pod string, a ask.Answer[node]) *facts.Member {
 	}
 	switch {
 	case a.Value == nil:
-		a.Unanswered(m)
+		a.FillUnanswered(m)
 	case k.state == nil:
 		m.Healthy = new(true)
 		m.Unknown["caught_up"] = k.whyNoState

@@ -179,7 +179,7 @@ func (k *cluster) buildMember(a *answer) *facts.Member {
 	if a.status != nil {
 		k.setStatus(m, a)
 	} else {
-		ask.Answer[answer]{Refused: a.refused, Failure: a.failure}.Unanswered(m, "role", "lag")
+		ask.Answer[answer]{Refused: a.refused, Failure: a.failure}.FillUnanswered(m, "role", "lag")
 	}
 	return m
 }

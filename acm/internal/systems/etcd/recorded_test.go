@@ -31,7 +31,7 @@ var replay = ct.Replay[responses]{
 	Kind: func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		c := Kind("")(a, settings).(*Collector)
 		return &ask.Each[responses]{
-			Question: func(ctx context.Context, p *facts.Pod) (*responses, error) {
+			Query: func(ctx context.Context, p *facts.Pod) (*responses, error) {
 				a, err := c.queryMember(ctx, p)
 				if err != nil {
 					return nil, err

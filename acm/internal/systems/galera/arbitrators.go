@@ -46,7 +46,7 @@ func arbitratorRows(answers map[string]ask.Answer[member], arbitrators map[strin
 		m := &facts.Member{Voter: new(true), Unknown: map[string]string{"lag": "it has no data"}}
 		switch {
 		case a.Value == nil:
-			a.Unanswered(m)
+			a.FillUnanswered(m)
 		case counted < running:
 			m.SetUnknown("no member counts it in its component", "healthy", "caught_up")
 		default:

@@ -39,7 +39,7 @@ func buildMember(a ask.Answer[member]) *facts.Member {
 	m := &facts.Member{Voter: new(true), Unknown: map[string]string{}}
 	switch {
 	case a.Value == nil:
-		a.Unanswered(m, "lag")
+		a.FillUnanswered(m, "lag")
 	case a.Value.agentReport != nil:
 		m.Healthy = new(false)
 		m.CaughtUp = new(false)

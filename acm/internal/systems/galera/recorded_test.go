@@ -34,7 +34,7 @@ var replay = ct.Replay[recorded]{
 	Kind: func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		c := Kind("")(a, settings).(*Collector)
 		return &ask.Each[recorded]{
-			Question: func(ctx context.Context, p *facts.Pod) (*recorded, error) {
+			Query: func(ctx context.Context, p *facts.Pod) (*recorded, error) {
 				m, err := c.queryMember(ctx, p)
 				if err != nil {
 					return nil, err

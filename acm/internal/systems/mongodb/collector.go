@@ -26,7 +26,7 @@ func Kind(dir string) collectorapi.Kind {
 		servers := client.NewServers(collectorapi.Credentials(dir, a, settings), a.Namespace)
 		all := &replicaSets{hosts: map[string]string{}}
 		return &ask.Each[member]{
-			Question: func(ctx context.Context, p *facts.Pod) (*member, error) {
+			Query: func(ctx context.Context, p *facts.Pod) (*member, error) {
 				return queryMember(ctx, servers, ask.Address(p, portAnnotation, port))
 			},
 			Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[member], now time.Time) *facts.Facts {

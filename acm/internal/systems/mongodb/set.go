@@ -117,7 +117,7 @@ func (s *replicaSet) buildMember(pod string, a ask.Answer[member]) *facts.Member
 	}
 	switch {
 	case a.Value == nil:
-		a.Unanswered(m, "role", "lag")
+		a.FillUnanswered(m, "role", "lag")
 	case !listed:
 		m.Role = facts.RoleObserver
 		m.Healthy = new(true)

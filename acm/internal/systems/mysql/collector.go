@@ -26,7 +26,7 @@ func Kind(dir string) collectorapi.Kind {
 		var tracker election.Tracker
 		podless := newPodlessTracker()
 		return &ask.Each[client.State]{
-			Question: func(ctx context.Context, p *facts.Pod) (*client.State, error) {
+			Query: func(ctx context.Context, p *facts.Pod) (*client.State, error) {
 				return client.Ask(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
 			},
 			Facts: func(_ *facts.Snapshot, answers map[string]ask.Answer[client.State], now time.Time) *facts.Facts {

@@ -73,7 +73,7 @@ func (g *group) buildMember(pod string, a ask.Answer[client.State]) *facts.Membe
 	s := a.Value
 	switch {
 	case s == nil:
-		a.Unanswered(m, "role", "lag")
+		a.FillUnanswered(m, "role", "lag")
 	case g.serving[pod] == nil, g.isDroppedByPrimary(s):
 		m.Healthy = new(false)
 		m.CaughtUp = new(false)

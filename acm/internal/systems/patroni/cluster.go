@@ -133,7 +133,7 @@ func (k *cluster) buildMember(pod string, a ask.Answer[member]) *facts.Member {
 	leader := k.members[k.leader]
 	switch {
 	case reported == nil:
-		a.Unanswered(m, "role", "lag")
+		a.FillUnanswered(m, "role", "lag")
 	case reported.isDown():
 		m.Healthy = new(false)
 		m.CaughtUp = new(false)

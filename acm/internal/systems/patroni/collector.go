@@ -31,7 +31,7 @@ func Kind(dir string) collectorapi.Kind {
 		client := web.New(collectorapi.Credentials(dir, a, settings), a.Namespace)
 		var tracker election.Tracker
 		return &ask.Each[member]{
-			Question: func(ctx context.Context, p *facts.Pod) (*member, error) {
+			Query: func(ctx context.Context, p *facts.Pod) (*member, error) {
 				return queryMember(ctx, client, ask.Address(p, portAnnotation, port))
 			},
 			Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[member], now time.Time) *facts.Facts {

@@ -102,7 +102,7 @@ func (k *cluster) buildMember(a ask.Answer[node], listedAsRunning, behind bool, 
 		m.CaughtUp = new(false)
 		m.Unknown["healthy"] = "it runs and takes no requests: it starts, or is drained"
 	case a.Value == nil:
-		a.Unanswered(m)
+		a.FillUnanswered(m)
 	default:
 		m.Healthy = new(a.Value.isHealthy())
 		if a.Value.ownEntry().DiskAlarm {

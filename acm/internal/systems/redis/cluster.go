@@ -141,7 +141,7 @@ func (g *cluster) buildMember(t *node) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
 	g.setVoter(m, t)
 	if t.Value == nil {
-		t.Unanswered(m, "role", "lag")
+		t.FillUnanswered(m, "role", "lag")
 		return m
 	}
 	m.Healthy = new(true)

@@ -162,7 +162,7 @@ func (e *ensemble) buildMember(pod string, a ask.Answer[server]) *facts.Member {
 	e.setVoter(m, pod, a.Value)
 	switch {
 	case a.Value == nil:
-		a.Unanswered(m, "role", "lag")
+		a.FillUnanswered(m, "role", "lag")
 	case a.Value.mode == "" && e.leader != "":
 		m.CaughtUp = new(false)
 		m.SetUnknown(errNotServing.Error(), "role", "healthy", "lag")

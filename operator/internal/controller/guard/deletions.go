@@ -72,7 +72,7 @@ func (c *Controller) withHeldOperations(ctx context.Context, in plan.Input, ende
 	if reads.Err != nil {
 		return ended
 	}
-	held, _ := waitreason.Held(in.Set.Name, operations.Items)
+	held, _ := waitreason.DescribeBlockedOperations(in.Set.Name, operations.Items)
 	return ended + "; " + held
 }
 

@@ -19,8 +19,8 @@ const fieldOwner = client.FieldOwner(plan.FieldOwner)
 
 // needsLiveReads reports whether the plan writes more than statuses. It is then made again on live reads before it is carried out.
 func needsLiveReads(p plan.Plan) bool {
-	return !p.Adoption.Empty() || len(p.Revisions)+len(p.Unused)+len(p.Services)+len(p.RemoveServices)+len(p.RemoveBudgets)+len(p.Claims) > 0 ||
-		!p.IndexChanges.Empty() || p.Budget != nil || !p.Scale.Empty()
+	return !p.Adoption.Empty() || len(p.Revisions)+len(p.Unused)+len(p.Services)+len(p.RemoveServices)+len(p.RemovePDBs)+len(p.PVCs) > 0 ||
+		!p.IndexChanges.Empty() || p.PDB != nil || !p.Scale.Empty()
 }
 
 // adoptOrphans makes the set the owner of the objects that have none, if they are still as they were read.
@@ -53,7 +53,7 @@ func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) 
 	if err := c.deleteUnusedRevisions(ctx, in.Set, p.Unused); err != nil {
 		return err
 	}
-	return errors.Join(c.applyServices(ctx, p), c.applyPDBs(ctx, p), c.patchPVCs(ctx, in, p.Claims), c.applyScale(ctx, p.Scale))
+	return errors.Join(c.applyServices(ctx, p), c.applyPDBs(ctx, p), c.patchPVCs(ctx, in, p.PVCs), c.applyScale(ctx, p.Scale))
 }
 
 // applyScale writes the set's number of replicas to the StatefulPods, and to the annotation of the Pod that the plan names.

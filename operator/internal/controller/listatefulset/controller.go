@@ -80,7 +80,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	state.pods.Store(int64(max(in.Size(), plan.Replicas(in.Set))))
 	p := plan.Make(in)
-	state.blocks.Keep(selection, p.Resting)
+	state.blocks.Keep(selection, p.IdleBlocks)
 	if needsLiveReads(p) { // the live read includes the idle blocks
 		in, _, ok, err = c.readInput(ctx, c.deps.Live, c.deps.Parallel, req.NamespacedName, &kube.Blocks[*plan.Block]{})
 		if err != nil || !ok {
@@ -117,7 +117,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if err != nil {
 		return kube.ResultOf(err, conflictRetry)
 	}
-	return reconcile.Result{RequeueAfter: kube.Sooner(again, kube.Sooner(wait, p.LookAgain.Sub(in.Now)))}, nil
+	return reconcile.Result{RequeueAfter: kube.Sooner(again, kube.Sooner(wait, p.RequeueAt.Sub(in.Now)))}, nil
 }
 
 // isRejection reports whether the API server rejects an object as it is, or for now, so that a person or time can help. A webhook that

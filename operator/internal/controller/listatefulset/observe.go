@@ -34,10 +34,10 @@ func (c *Controller) readInput(
 			in.Revisions, in.Found.Revisions = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.RevisionList{}, ofSet).Items, in.Set.UID)
 		},
 		func(reads *kube.Reads) { in.Services = readServices(ctx, reads, in.Set) },
-		func(reads *kube.Reads) { in.Budgets = readPDBs(ctx, reads, in.Set) },
+		func(reads *kube.Reads) { in.PDBs = readPDBs(ctx, reads, in.Set) },
 	)
 	selection = blocks.Select(plan.Basis(in))
-	in.Resting = selection.Idle
+	in.IdleBlocks = selection.Idle
 	reads.From = selection.Within(r)
 	in.Indexes, in.Found.Indexes = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items, in.Set.UID)
 	in.StatefulPods, in.Found.StatefulPods = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items, in.Set.UID)
@@ -46,7 +46,7 @@ func (c *Controller) readInput(
 		owners = append(owners, in.Indexes[i].UID)
 	}
 	in.Operations, _ = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.OperationList{}, ofSet).Items, owners...)
-	in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet).Items
+	in.PVCs = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet).Items
 	reads.From = selection.Within(c.deps.Cached)
 	in.Pods = kube.List(ctx, reads, &corev1.PodList{}, ofSet).Items
 	reads.From = c.deps.Cached
@@ -92,9 +92,9 @@ func readPDBs(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSe
 		kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}, client.MatchingLabels{v1alpha1.LabelSet: set.Name}).Items,
 		kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}, client.MatchingLabelsSelector{Selector: foreign}, kube.OfNoSet).Items,
 	)
-	listed := slices.ContainsFunc(list, func(b policyv1.PodDisruptionBudget) bool { return b.Name == plan.BudgetName(set) })
+	listed := slices.ContainsFunc(list, func(b policyv1.PodDisruptionBudget) bool { return b.Name == plan.PDBName(set) })
 	named := &policyv1.PodDisruptionBudget{}
-	if !listed && reads.Get(ctx, plan.BudgetName(set), named) {
+	if !listed && reads.Get(ctx, plan.PDBName(set), named) {
 		list = append(list, *named)
 	}
 	return list

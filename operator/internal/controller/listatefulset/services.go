@@ -37,7 +37,7 @@ func (c *Controller) applyServices(ctx context.Context, p plan.Plan) error {
 // applyPDBs creates or updates the set's PDB, and deletes those that are no longer wanted.
 func (c *Controller) applyPDBs(ctx context.Context, p plan.Plan) error {
 	var failed []error
-	if b := p.Budget; b != nil {
+	if b := p.PDB; b != nil {
 		err := c.deps.Writer.Apply(ctx, pdbConfiguration(b), fieldOwner, client.ForceOwnership)
 		if apierrors.IsInvalid(err) && strings.Contains(err.Error(), "cannot be both set") {
 			// An apply cannot remove a field of another manager, such as a restore, and a PDB may not have both limits
@@ -48,8 +48,8 @@ func (c *Controller) applyPDBs(ctx context.Context, p plan.Plan) error {
 			failed = append(failed, fmt.Errorf("applying PDB %s: %w", b.Name, err))
 		}
 	}
-	for i := range p.RemoveBudgets {
-		failed = append(failed, kube.Delete(ctx, c.deps.Writer, "PDB", &p.RemoveBudgets[i]))
+	for i := range p.RemovePDBs {
+		failed = append(failed, kube.Delete(ctx, c.deps.Writer, "PDB", &p.RemovePDBs[i]))
 	}
 	return errors.Join(failed...)
 }
@@ -57,8 +57,8 @@ func (c *Controller) applyPDBs(ctx context.Context, p plan.Plan) error {
 // patchPVCs changes the metadata of PVCs that are still as they were read.
 func (c *Controller) patchPVCs(ctx context.Context, in plan.Input, pvcs []corev1.PersistentVolumeClaim) error {
 	have := map[string]*corev1.PersistentVolumeClaim{}
-	for i := range in.Claims {
-		have[in.Claims[i].Name] = &in.Claims[i]
+	for i := range in.PVCs {
+		have[in.PVCs[i].Name] = &in.PVCs[i]
 	}
 	for i := range pvcs {
 		next := &pvcs[i]

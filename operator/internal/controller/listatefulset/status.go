@@ -25,7 +25,7 @@ func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSe
 	c.deps.Metrics.Unavailable(set.Namespace, set.Name, int(plan.Replicas(set)-p.Status.AvailableReplicas))
 	c.deps.Metrics.Override(set.Namespace, set.Name, p.Status.Override != nil)
 	changed := !equality.Semantic.DeepEqual(set.Status, p.Status)
-	if wait := c.stateOf(key).fleetingLeft(c.deps.Clock.Now(), changed && p.StatusFleeting); wait > 0 {
+	if wait := c.stateOf(key).fleetingLeft(c.deps.Clock.Now(), changed && p.StatusTransient); wait > 0 {
 		return wait, nil
 	}
 	if !changed && len(p.RevisionStatus) == 0 {

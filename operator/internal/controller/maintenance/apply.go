@@ -44,10 +44,10 @@ func (c *Controller) reconcileBlock(ctx context.Context, key types.NamespacedNam
 	if err := c.writeRequests(ctx, b.Index, w); err != nil {
 		return 0, err
 	}
-	if err := c.forgetEvictions(ctx, &b, w.Over); err != nil || w.LookAgain.IsZero() {
+	if err := c.forgetEvictions(ctx, &b, w.ExpiredEvictions); err != nil || w.RequeueAt.IsZero() {
 		return 0, err
 	}
-	return w.LookAgain.Sub(b.Now), nil
+	return w.RequeueAt.Sub(b.Now), nil
 }
 
 // writeRequests stores the block's whole list under an optimistic lock. The listatefulset controller uses the same
@@ -86,7 +86,7 @@ func (c *Controller) forgetEvictions(ctx context.Context, b *plan.Block, over []
 func (c *Controller) updateNodeAnswer(ctx context.Context, name string) (time.Duration, error) {
 	n := &corev1.Node{}
 	found, err := kube.Get(ctx, c.deps.Cached, types.NamespacedName{Name: name}, n)
-	if err != nil || !found || !plan.Answers(n) {
+	if err != nil || !found || !plan.NeedsAnswer(n) {
 		return 0, err
 	}
 	h, err := c.readNodeView(ctx, c.deps.Cached, n)

@@ -24,7 +24,7 @@ func indexFields(o client.Object) any { return o.GetGeneration() }
 
 func statefulPodFields(s *v1alpha1.StatefulPod) any {
 	return []any{
-		s.Spec.State, s.Spec.Node, s.Spec.AvoidNodes, s.Status.Node, s.Status.NodeBound, plan.CannotSwap(s), statefulpod.Open(s),
+		s.Spec.State, s.Spec.Node, s.Spec.AvoidNodes, s.Status.Node, s.Status.NodeBound, plan.CannotSwap(s), statefulpod.HasOpenGrant(s),
 		s.Annotations[v1alpha1.AnnotationEvictionWish], plan.RebuildNode(s),
 	}
 }

@@ -62,7 +62,7 @@ func (c *Controller) countChange(before, now client.Object) {
 
 func hasOpenGrant(o client.Object) bool {
 	s, ok := o.(*v1alpha1.StatefulPod)
-	return ok && statefulpod.Open(s)
+	return ok && statefulpod.HasOpenGrant(s)
 }
 
 func isReadyPod(o client.Object) bool {
@@ -74,5 +74,5 @@ func isReadyPod(o client.Object) bool {
 func (c *Controller) mayGoDown(pod client.Object) bool {
 	s := &v1alpha1.StatefulPod{}
 	err := c.deps.Cached.Get(context.Background(), client.ObjectKeyFromObject(pod), s, kube.Shared)
-	return err == nil && statefulpod.Open(s) && s.Spec.Grant.PodUID == string(pod.GetUID())
+	return err == nil && statefulpod.HasOpenGrant(s) && s.Spec.Grant.PodUID == string(pod.GetUID())
 }

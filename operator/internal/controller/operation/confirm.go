@@ -109,5 +109,5 @@ func (c *Controller) confirmPods(ctx context.Context, in *plan.Input) (bool, err
 
 // onlyAdds reports whether every approval that may become a grant is for a new pod. No cap counts for those.
 func onlyAdds(in *plan.Input) bool {
-	return !slices.ContainsFunc(in.Held, func(h approval.Held) bool { return h.Phase != approval.Acted && h.Type != v1alpha1.ScaleOut })
+	return !slices.ContainsFunc(in.Held, func(h approval.Tracked) bool { return h.Phase != approval.Acted && h.Type != v1alpha1.ScaleOut })
 }

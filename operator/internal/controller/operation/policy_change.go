@@ -53,7 +53,7 @@ func (c *Controller) recordPolicyChanges(ctx context.Context, in plan.Input) err
 			field = "acm"
 			now = fmt.Sprintf("policy %s of ACM %s, not of %s,", is.Policy, is.ACM, was.ACM)
 		}
-		held, frees := waitreason.Held(set.Name, in.Operations)
+		held, frees := waitreason.DescribeBlockedOperations(set.Name, in.Operations)
 		event.Emit(c.deps.Events, set, event.ReasonGuardEnded, fmt.Sprintf("policy %s no longer decides when a pod of %s may go: %s does%s; %s",
 			was.Policy, set.Name, now, c.describeAuthor(ctx, set, field), held))
 		c.deps.Metrics.PolicyChanged(frees)

@@ -102,13 +102,13 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if err != nil {
 		return kube.ResultOf(err, conflictRetry)
 	}
-	if p.Turn {
+	if p.WaitsForScaleIn {
 		wait = kube.Sooner(wait, turnRetry)
 	}
 	if awaited { // it may have been deleted already, and then no further event comes
 		wait = kube.Sooner(wait, kube.Trusted)
 	}
-	return reconcile.Result{RequeueAfter: kube.Sooner(wait, p.LookAgain.Sub(in.Now))}, nil
+	return reconcile.Result{RequeueAfter: kube.Sooner(wait, p.RequeueAt.Sub(in.Now))}, nil
 }
 
 // Requests returns the blocks that a change of the object concerns. A PodIndex also concerns the block below it, whose
@@ -134,7 +134,7 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 func (c *Controller) gatherFor(o client.Object, r reconcile.Request) time.Duration {
 	block := &v1alpha1.PodIndex{}
 	s, ok := o.(*v1alpha1.StatefulPod)
-	onlyChangesCount := ok && (statefulpod.Open(s) || s.Status.Available)
+	onlyChangesCount := ok && (statefulpod.HasOpenGrant(s) || s.Status.Available)
 	if !onlyChangesCount || c.deps.Cached.Get(context.Background(), r.NamespacedName, block, kube.Shared) != nil {
 		return coalesceFor
 	}

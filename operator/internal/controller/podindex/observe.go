@@ -37,12 +37,12 @@ func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.N
 	if reads.Get(ctx, in.Index.Spec.Set, set) && set.UID == owner.UID && set.DeletionTimestamp.IsZero() {
 		in.Set = set
 	}
-	if plan.LooksAtWholeSet(in) {
+	if plan.NeedsWholeSet(in) {
 		in.Blocks, _ = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items, owner.UID)
 		in.StatefulPods, _ = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.StatefulPodList{}, ofSet).Items, owner.UID)
 	}
-	if plan.LooksForClaims(in) {
-		in.Claims = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet).Items
+	if plan.NeedsPVCs(in) {
+		in.PVCs = kube.List(ctx, reads, &corev1.PersistentVolumeClaimList{}, ofSet).Items
 	}
 	return in, true, reads.Err
 }

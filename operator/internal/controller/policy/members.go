@@ -72,9 +72,9 @@ func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconci
 	}
 	defer c.inFlight.Release(req.Namespace, 1)
 	reads := &kube.Reads{From: c.Client, Namespace: req.Namespace}
-	var check plan.Look
+	var check plan.MemberCheck
 	if begun, known := c.next.LoadAndDelete(req); known {
-		check = begun.(plan.Look)
+		check = begun.(plan.MemberCheck)
 	}
 	check.Sets = kube.SetsOf(ctx, reads, req.Name)
 	if len(check.Sets) == 0 {
@@ -90,7 +90,7 @@ func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconci
 		}
 		slices.SortFunc(check.StatefulSets, func(a, b metav1.PartialObjectMetadata) int { return strings.Compare(a.Name, b.Name) })
 	}
-	c.next.Store(req, plan.Look{Troubled: check.Trouble(), Before: check.Sight})
+	c.next.Store(req, plan.MemberCheck{Troubled: check.Trouble(), Before: check.Sight})
 	for i := range check.Sets {
 		err := c.writeSetStatus(ctx, check, client.ObjectKeyFromObject(&check.Sets[i]))
 		switch {
@@ -105,7 +105,7 @@ func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconci
 
 // writeSetStatus stores the result in the set's status, and emits an Event when MembersVisible becomes False. It reads the set again,
 // since the call to the ACM took time.
-func (c *Members) writeSetStatus(ctx context.Context, check plan.Look, key client.ObjectKey) error {
+func (c *Members) writeSetStatus(ctx context.Context, check plan.MemberCheck, key client.ObjectKey) error {
 	set := &v1alpha1.LiStatefulSet{}
 	pods := &corev1.PodList{}
 	if err := c.Client.Get(ctx, key, set); err != nil {

@@ -21,7 +21,7 @@ import (
 
 // applyLive carries out a plan that was made on live reads. It creates nothing for a set that is gone or terminating.
 func (c *Controller) applyLive(ctx context.Context, in plan.Input, p plan.Plan) error {
-	if p.Verb == plan.CreatePod || len(p.CreateClaims) > 0 {
+	if p.Verb == plan.CreatePod || len(p.CreatePVCs) > 0 {
 		if set, err := c.ownerOf(ctx, c.deps.Live, in.StatefulPod); err != nil || set == nil {
 			return err
 		}
@@ -31,8 +31,8 @@ func (c *Controller) applyLive(ctx context.Context, in plan.Input, p plan.Plan) 
 
 // applyPlan creates and grows the PVCs that the plan names, and then makes the one call of its verb.
 func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) error {
-	for _, pvc := range p.CreateClaims {
-		fields, err := plan.UnknownOfClaim(in.StatefulPod, pvc.Name)
+	for _, pvc := range p.CreatePVCs {
+		fields, err := plan.UnknownFieldsOfPVC(in.StatefulPod, pvc.Name)
 		if err != nil {
 			return fmt.Errorf("reading the template of PVC %s: %w", pvc.Name, err)
 		}
@@ -40,19 +40,19 @@ func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) 
 			return err
 		}
 	}
-	for _, pvc := range p.FilledClaims {
+	for _, pvc := range p.FilledPVCs {
 		if err := c.countCall("note-filled", c.pods.NoteFilled(ctx, pvc)); err != nil {
 			return err
 		}
 	}
-	if err := c.growPVCs(ctx, in, p.GrowClaims); err != nil {
+	if err := c.growPVCs(ctx, in, p.GrowPVCs); err != nil {
 		return err
 	}
 	act := c.deps.Traces.Act(in.StatefulPod, p.Verb, c.callFor(in, p))
 	switch {
 	case act == nil:
 		return nil
-	case p.Verb == plan.DeletePod, p.Verb == plan.DeleteClaims, p.Verb == plan.DeleteClaimsAndPod:
+	case p.Verb == plan.DeletePod, p.Verb == plan.DeletePVCs, p.Verb == plan.DeletePVCsAndPod:
 		if again, err := c.wantedAgain(ctx, in.StatefulPod); err != nil || again {
 			return err
 		}
@@ -60,7 +60,7 @@ func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) 
 			return cmp.Or(err, errOvertaken)
 		}
 		return c.callUnderApproval(ctx, in, p, act)
-	case p.Decision != "" && p.Verb != plan.Abandon && p.Verb != plan.AbandonClaimDeletion:
+	case p.Decision != "" && p.Verb != plan.Abandon && p.Verb != plan.AbandonPVCDeletion:
 		return c.callUnderApproval(ctx, in, p, act)
 	}
 	err := c.countCall(string(p.Verb), act(ctx))
@@ -80,7 +80,7 @@ func (c *Controller) callFor(in plan.Input, p plan.Plan) func(context.Context) e
 	}
 	each := func(f func(context.Context, *corev1.PersistentVolumeClaim) error) func(context.Context) error {
 		return func(ctx context.Context) error {
-			return kube.Each(len(p.Claims), 1, func(i int) error { return f(ctx, p.Claims[i]) })
+			return kube.Each(len(p.PVCs), 1, func(i int) error { return f(ctx, p.PVCs[i]) })
 		}
 	}
 	switch p.Verb {
@@ -101,13 +101,13 @@ func (c *Controller) callFor(in plan.Input, p plan.Plan) func(context.Context) e
 		return change(kube.WholePod)
 	case plan.ResizePod:
 		return change(kube.PodResources)
-	case plan.DeleteClaims, plan.DiscardClaims:
+	case plan.DeletePVCs, plan.DiscardPVCs:
 		return each(c.pods.DeletePVC)
-	case plan.DeleteClaimsAndPod:
-		return func(ctx context.Context) error { return c.deletePVCsAndPod(ctx, in, p.Claims) }
-	case plan.ChangeVolume, plan.ChangeClaim:
+	case plan.DeletePVCsAndPod:
+		return func(ctx context.Context) error { return c.deletePVCsAndPod(ctx, in, p.PVCs) }
+	case plan.ChangeVolume, plan.ChangePVC:
 		return func(ctx context.Context) error { return c.patchExactly(ctx, p.From, p.To) }
-	case plan.AbandonClaimDeletion:
+	case plan.AbandonPVCDeletion:
 		return each(func(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
 			return c.pods.Abandon(ctx, pvc, p.Decision)
 		})
@@ -160,7 +160,7 @@ var errOvertaken = errors.New("the approval is out of date")
 // callUnderApproval makes the call only if the caps still allow it, this process leads, and the approval is neither revoked nor expired.
 // The call has the approval's deadline, and its outcome is recorded in deps.Approvals.
 func (c *Controller) callUnderApproval(ctx context.Context, in plan.Input, p plan.Plan, act func(context.Context) error) error {
-	if s := in.StatefulPod; plan.Removing(s.Spec.Grant) {
+	if s := in.StatefulPod; plan.GrantDisruptsPod(s.Spec.Grant) {
 		app := types.NamespacedName{Namespace: s.Namespace, Name: s.Spec.Application}
 		ok, err := c.stillAllows(ctx, app, p.Decision)
 		if err != nil {

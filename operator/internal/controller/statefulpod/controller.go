@@ -116,7 +116,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return c.handleError(ctx, in, p, err)
 	}
 	c.creation.forget(req.NamespacedName)
-	if len(p.FilledClaims) > 0 {
+	if len(p.FilledPVCs) > 0 {
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil // what was noted changes the status
 	}
 	return c.updateStatus(ctx, in, p)
@@ -137,7 +137,7 @@ func (c *Controller) updateStatus(ctx context.Context, in plan.Input, p plan.Pla
 		in.Growth = refused
 		again = true
 	}
-	if p.WriteStatus && in.Reach == nil && len(in.Claims)+len(plan.OtherClaims(in.StatefulPod, in.Pod)) > 0 {
+	if p.WriteStatus && in.Reach == nil && len(in.PVCs)+len(plan.OtherPVCs(in.StatefulPod, in.Pod)) > 0 {
 		if err := c.readVolumeReach(ctx, &in); err != nil {
 			return reconcile.Result{}, err
 		}
@@ -154,7 +154,7 @@ func (c *Controller) updateStatus(ctx context.Context, in plan.Input, p plan.Pla
 }
 
 func needsAPICall(p plan.Plan) bool {
-	return p.Verb != plan.Nothing || len(p.CreateClaims)+len(p.GrowClaims)+len(p.FilledClaims) > 0
+	return p.Verb != plan.Nothing || len(p.CreatePVCs)+len(p.GrowPVCs)+len(p.FilledPVCs) > 0
 }
 
 // settleUnknownOutcome marks the approval as acted on, if live reads show that its call of unknown outcome has happened.
@@ -190,7 +190,7 @@ func (c *Controller) handleError(ctx context.Context, in plan.Input, p plan.Plan
 	case kube.IsRefused(err) && changes && !kube.IsOverQuota(err):
 		in.Impossible = fmt.Sprintf("the API server refuses to update the Pod in place: %v", err)
 		return c.updateStatus(ctx, in, planStep(in))
-	case kube.IsRefused(err), apierrors.IsInternalError(err) && (p.Verb == plan.CreatePod || len(p.CreateClaims) > 0):
+	case kube.IsRefused(err), apierrors.IsInternalError(err) && (p.Verb == plan.CreatePod || len(p.CreatePVCs) > 0):
 		in.LastError = fmt.Sprintf("the API server refuses: %v", err)
 		wait := c.creation.noteRefusal(client.ObjectKeyFromObject(in.StatefulPod), in.LastError, in.Now)
 		_, err := c.writeStatus(ctx, in, planStep(in))

@@ -62,5 +62,5 @@ func (c *Controller) checkPDBRefusal(ctx context.Context, in plan.Input) error {
 	case own && (len(others) == 0 || oneOtherAllows):
 		return nil
 	}
-	return evictionRefused{workload.HeldBy(others)}
+	return evictionRefused{workload.PDBRefusalReason(others)}
 }

@@ -47,14 +47,14 @@ func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.N
 	if runs {
 		in.Pod = c.newestPod(r, pod)
 	}
-	for _, name := range plan.ClaimNames(in.StatefulPod) {
+	for _, name := range plan.PVCNames(in.StatefulPod) {
 		pvc := corev1.PersistentVolumeClaim{}
 		found, err := kube.Get(ctx, r, types.NamespacedName{Namespace: key.Namespace, Name: name}, &pvc)
 		if err != nil {
 			return in, false, err
 		}
 		if found {
-			in.Claims = append(in.Claims, pvc)
+			in.PVCs = append(in.PVCs, pvc)
 		}
 	}
 	readers := []func(context.Context, client.Reader, *plan.Input) error{c.readSiblings, c.readRetention, c.readNodeState}
@@ -87,7 +87,7 @@ func (c *Controller) newestPod(r client.Reader, pod *corev1.Pod) *corev1.Pod {
 // readRevisions reads the approved Revision if the Pod is missing or is to be updated in place. For an update it also reads the
 // Pod's present Revision, and makes the dry run.
 func (c *Controller) readRevisions(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
-	updates := plan.Updates(in.StatefulPod, in.Pod)
+	updates := plan.UpdatesInPlace(in.StatefulPod, in.Pod)
 	if in.Pod != nil && !updates {
 		return nil
 	}
@@ -109,10 +109,10 @@ func (c *Controller) readSiblings(ctx context.Context, r client.Reader, in *plan
 	if in.Pod != nil {
 		return nil
 	}
-	if s.State != v1alpha1.Running && !plan.DeletesClaims(in.StatefulPod) {
+	if s.State != v1alpha1.Running && !plan.DeletesPVCs(in.StatefulPod) {
 		return nil
 	}
-	if !plan.DeletesClaims(in.StatefulPod) { // the PodIndex may list a StatefulPod late, and a deleted PVC does not come back
+	if !plan.DeletesPVCs(in.StatefulPod) { // the PodIndex may list a StatefulPod late, and a deleted PVC does not come back
 		if only, err := c.isOnlyIncarnation(ctx, in.StatefulPod); err != nil || only {
 			return err
 		}
@@ -133,7 +133,7 @@ func (c *Controller) isOnlyIncarnation(ctx context.Context, s *v1alpha1.Stateful
 
 // readRetention sets in.Retained from the set's spec.retention, if the step deletes PVCs. A set that is gone or terminating keeps them.
 func (c *Controller) readRetention(ctx context.Context, r client.Reader, in *plan.Input) error {
-	if !plan.DeletesClaims(in.StatefulPod) {
+	if !plan.DeletesPVCs(in.StatefulPod) {
 		return nil
 	}
 	set, err := c.ownerOf(ctx, r, in.StatefulPod)
@@ -143,7 +143,7 @@ func (c *Controller) readRetention(ctx context.Context, r client.Reader, in *pla
 
 // readOperated reads whether an operator runs the workload. That matters only for a PVC that is being deleted.
 func (c *Controller) readOperated(ctx context.Context, _ client.Reader, in *plan.Input) error {
-	if !slices.ContainsFunc(in.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.DeletionTimestamp != nil }) {
+	if !slices.ContainsFunc(in.PVCs, func(c corev1.PersistentVolumeClaim) bool { return c.DeletionTimestamp != nil }) {
 		return nil
 	}
 	set, err := c.ownerOf(ctx, c.deps.Cached, in.StatefulPod)
@@ -225,7 +225,7 @@ func (c *Controller) readAvoidedNodes(ctx context.Context, _ client.Reader, in *
 			}
 		}
 		if !found || !maintenance.MustAvoid(node, pod.Spec.Tolerations) {
-			in.Unavoided = append(in.Unavoided, name)
+			in.NodesWithoutRule = append(in.NodesWithoutRule, name)
 		}
 	}
 	return nil
@@ -256,7 +256,7 @@ func (c *Controller) readVolumeReach(ctx context.Context, in *plan.Input) error 
 		return err
 	}
 	var volumes []plan.Volume
-	pvcs := slices.Concat(in.Claims, others)
+	pvcs := slices.Concat(in.PVCs, others)
 	for i := range pvcs {
 		name := pvcs[i].Spec.VolumeName
 		if name == "" && in.Pod != nil && in.Pod.Spec.NodeName != "" {
@@ -278,7 +278,7 @@ func (c *Controller) readVolumeReach(ctx context.Context, in *plan.Input) error 
 		if !found {
 			volume = nil
 		}
-		volumes = append(volumes, plan.Volume{Claim: pvcs[i].Name, Volume: volume, Other: i >= len(in.Claims)})
+		volumes = append(volumes, plan.Volume{PVC: pvcs[i].Name, Volume: volume, Other: i >= len(in.PVCs)})
 	}
 	nodes := corev1.NodeList{}
 	if c.deps.Nodes {
@@ -311,7 +311,7 @@ func (c *Controller) readOtherPVCs(ctx context.Context, in *plan.Input) ([]corev
 	}
 	var pvcs []corev1.PersistentVolumeClaim
 	reads := &kube.Reads{From: c.deps.Live, Namespace: s.Namespace}
-	for _, name := range plan.OtherClaims(s, pod) {
+	for _, name := range plan.OtherPVCs(s, pod) {
 		pvc := corev1.PersistentVolumeClaim{}
 		if reads.Get(ctx, name, &pvc) {
 			pvcs = append(pvcs, pvc)

@@ -16,11 +16,11 @@ import (
 // resourceVersion on a delete or patch, the name on a create.
 func (c *Controller) canActOnCache(ctx context.Context, in plan.Input, p plan.Plan) (bool, error) {
 	s := in.StatefulPod
-	mine := plan.Open(s) && s.Spec.Grant.Session == in.Session && c.deps.Session.Leads()
-	if !mine || in.Approval == nil || in.Approval.Phase == approval.Unknown || len(p.GrowClaims)+len(p.FilledClaims) > 0 {
+	mine := plan.HasOpenGrant(s) && s.Spec.Grant.Session == in.Session && c.deps.Session.Leads()
+	if !mine || in.Approval == nil || in.Approval.Phase == approval.Unknown || len(p.GrowPVCs)+len(p.FilledPVCs) > 0 {
 		return false, nil
 	}
-	if len(p.CreateClaims) > 0 && p.Decision == "" { // an empty volume in the place of a lost one
+	if len(p.CreatePVCs) > 0 && p.Decision == "" { // an empty volume in the place of a lost one
 		return false, nil
 	}
 	switch p.Verb {
@@ -54,9 +54,9 @@ func (c *Controller) canCreateOnCache(ctx context.Context, in plan.Input) (bool,
 // pvcsAreUnchanged reports whether the PVCs are live as they are in the cache. A deleted PVC lasts only while its Pod does, and no
 // precondition on the Pod covers that.
 func (c *Controller) pvcsAreUnchanged(ctx context.Context, in plan.Input) (bool, error) {
-	if len(in.Claims) < len(in.StatefulPod.Spec.Claims) {
+	if len(in.PVCs) < len(in.StatefulPod.Spec.Claims) {
 		return false, nil
 	}
-	live, err := kube.ByName[corev1.PersistentVolumeClaim](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.Claims))
-	return err == nil && kube.Same(in.Claims, live), err
+	live, err := kube.ByName[corev1.PersistentVolumeClaim](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.PVCs))
+	return err == nil && kube.Same(in.PVCs, live), err
 }

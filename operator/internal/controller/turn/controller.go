@@ -62,7 +62,7 @@ func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 	p := plan.Make(in)
 	c.applications.Store(&p.Applications)
 	err = c.writeTurns(ctx, p.Writes)
-	if err := c.tally.updateMetrics(ctx, p.Asked, in.Now); err != nil { // no node waits for a metric
+	if err := c.tally.updateMetrics(ctx, p.Leaving, in.Now); err != nil { // no node waits for a metric
 		log.FromContext(ctx).Error(err, "a pod that was taken by force may not be counted")
 	}
 	switch {
@@ -74,7 +74,7 @@ func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 			log.FromContext(ctx).Error(err, "cannot annotate a Node; the order of nodes and the drainers' deadlines are off for the whole cluster until that works")
 		}
 		return reconcile.Result{RequeueAfter: 10 * resyncEvery}, nil
-	case err != nil || !p.Open:
+	case err != nil || !p.NeedsRequeue:
 		return reconcile.Result{}, err
 	}
 	return reconcile.Result{RequeueAfter: resyncEvery}, nil

@@ -19,12 +19,12 @@ import (
 // tally counts what happens between two reconciles. A new leader starts from zero.
 type tally struct {
 	deps  kube.Deps
-	asked []plan.Asked
+	asked []plan.LeavingPod
 	at    time.Time
 }
 
 // updateMetrics adds the time for which sets have held nodes, and counts the pods that were removed while they still waited.
-func (t *tally) updateMetrics(ctx context.Context, asked []plan.Asked, now time.Time) (err error) {
+func (t *tally) updateMetrics(ctx context.Context, asked []plan.LeavingPod, now time.Time) (err error) {
 	still := make(map[types.UID]bool, len(asked))
 	counted := map[[3]string]bool{}
 	for _, a := range asked {
@@ -49,7 +49,7 @@ func (t *tally) updateMetrics(ctx context.Context, asked []plan.Asked, now time.
 
 // countForced checks a pod that no longer waits, and counts it if it was removed without a grant. It may instead have been approved,
 // or its drain canceled.
-func (t *tally) countForced(ctx context.Context, a plan.Asked) error {
+func (t *tally) countForced(ctx context.Context, a plan.LeavingPod) error {
 	// The grant is written before the Pod is deleted, so only the cache of StatefulPods could hide it.
 	reads := &kube.Reads{From: t.deps.Cached, Namespace: a.Namespace}
 	live := &kube.Reads{From: t.deps.Live, Namespace: a.Namespace}

@@ -127,7 +127,7 @@ var byCode = map[string]advice{
 	acmrequest.CodeNodeOthers:      {endsWhen: "the other applications on the node are approved too", queued: true, followsFromDownPod: true, details: []way{whyNode}, whomToAsk: platformRunsNodes},
 	acmrequest.CodeOwnerBusy:       {endsWhen: "the owner's status says that its work is over", ways: []way{callOff, forceStep}},
 	acmrequest.CodeSizeUnknown:     {endsWhen: "the Policy has spec.size, or the pods' owner reports its size", needsPerson: true, ways: []way{writeSize, callOff, forceStep}, repairOnly: true},
-	acmrequest.CodeClaimDeleted:    {endsWhen: "the data is safe: " + waitreason.ClaimDeletedAdvice, needsPerson: true, ways: []way{giveUpPVC, callOff}, details: []way{describePVCs}, repairOnly: true},
+	acmrequest.CodePVCDeleted:      {endsWhen: "the data is safe: " + waitreason.PVCDeletedAdvice, needsPerson: true, ways: []way{giveUpPVC, callOff}, details: []way{describePVCs}, repairOnly: true},
 
 	acmrequest.CodeRebuildRefused: {
 		endsWhen: "the problem in the message is corrected, or the rebuild is called off", needsPerson: true, ways: []way{leaveWithoutRebuild, callOff},

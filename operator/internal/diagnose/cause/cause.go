@@ -118,8 +118,8 @@ func (c Cause) Pod() (pod, operation string) {
 // OfPod reports whether the cause is a pod that is down or in flight.
 func (c Cause) OfPod() bool { return c.advice.podDown || c.advice.underWay }
 
-// Follows reports whether a member that is down would explain the cause.
-func (c Cause) Follows() bool { return c.advice.followsFromDownPod }
+// FollowsFromDownPod reports whether a member that is down would explain the cause.
+func (c Cause) FollowsFromDownPod() bool { return c.advice.followsFromDownPod }
 
 // OfPolicy reports whether a rule of the policy gave the cause.
 func (c Cause) OfPolicy() bool { return c.advice.ofPolicy }

@@ -74,10 +74,10 @@ func (s situation) faultOfStatus() Cause {
 		}
 		return s.newCause(CodeTerminating, c.Message, p.Since)
 	}
-	if why := statefulpod.Refused(s.down); why != "" {
+	if why := statefulpod.CreationRefusal(s.down); why != "" {
 		return s.newCause(acmrequest.CodePodRefused, why, p.Since)
 	}
-	if why := statefulpod.TerminatingClaims(s.down); why != "" {
+	if why := statefulpod.TerminatingPVCs(s.down); why != "" {
 		return s.newCause(CodePVCUnusable, why, p.Since)
 	}
 	return Cause{}

@@ -158,7 +158,7 @@ func (f *Finder) hasOpenScaleIn(pod string) bool {
 // memberDownCause returns the cause for a Ready pod whose member is down. A pod with an open grant counts as under way instead:
 // an Operation's status lags behind its grants, and the member may have been queried after the Pod's deletion.
 func (f *Finder) memberDownCause(pod, how string, since *metav1.Time) Cause {
-	if slices.ContainsFunc(f.in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && statefulpod.Open(&p) }) {
+	if slices.ContainsFunc(f.in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && statefulpod.HasOpenGrant(&p) }) {
 		return f.situationOf(pod, Step{}).newCause(CodeUnderWay, "its step is approved", nil)
 	}
 	return f.situationOf(pod, Step{}).newCause(CodeMemberDown, pod+" is Ready, but its member "+how, since)
@@ -192,8 +192,8 @@ func obstaclesOf(sibling *Input) []Cause {
 	return []Cause{c}
 }
 
-// Own returns the pod's own cause, without tracing it: its step's first reason, or why it is down. It returns the zero Cause for an idle pod.
-func (f *Finder) Own(pod string, step Step) Cause {
+// OwnCause returns the pod's own cause, without tracing it: its step's first reason, or why it is down. It returns the zero Cause for an idle pod.
+func (f *Finder) OwnCause(pod string, step Step) Cause {
 	switch {
 	case step.Operation == nil, step.State.InFlight():
 		return f.faults[pod]
@@ -203,8 +203,8 @@ func (f *Finder) Own(pod string, step Step) Cause {
 	return f.situationOf(pod, step).causeOfReason(step.Reasons[0])
 }
 
-// Root returns the cause that has to be resolved first for the pod's step to go on.
-func (f *Finder) Root(pod string, step Step) Cause {
+// RootCause returns the cause that has to be resolved first for the pod's step to go on.
+func (f *Finder) RootCause(pod string, step Step) Cause {
 	if step.Operation == nil || step.State.InFlight() {
 		return f.faults[pod]
 	}
@@ -224,7 +224,7 @@ func (f *Finder) Root(pod string, step Step) Cause {
 // that pod's cause.
 func (f *Finder) traceStep(step Step) Cause {
 	if len(step.Reasons) == 0 {
-		return f.Own(step.Pod, step)
+		return f.OwnCause(step.Pod, step)
 	}
 	var root Cause
 	at := f.situationOf(step.Pod, step)
@@ -269,7 +269,7 @@ func (f *Finder) obstacleFor(pod string) Cause {
 func (f *Finder) Status() *v1alpha1.RootCause {
 	var first Cause
 	for _, s := range f.samples {
-		first = moreSevere(first, f.Root(s.Pod, s))
+		first = moreSevere(first, f.RootCause(s.Pod, s))
 	}
 	if i := slices.IndexFunc(f.obstacles, func(c Cause) bool { return c.at.Input == f.in }); i >= 0 {
 		first = moreSevere(first, f.obstacles[i])

@@ -10,14 +10,14 @@ import (
 
 // lostPVCsCause returns the cause of a Pod that cannot be scheduled because its volumes were on a lost node.
 func (s situation) lostPVCsCause() Cause {
-	names := strings.Join(statefulpod.LocalClaims(s.down), ", ")
+	names := strings.Join(statefulpod.LocalPVCs(s.down), ", ")
 	message := fmt.Sprintf("%s is Pending, since PVC %s was on the local disk of node %s, which is gone", s.pod, names, s.node)
 	return s.newCause(CodePVCLost, message, s.down.Status.Since)
 }
 
 // replaceLostPVCs deletes the PVCs and the Pending Pod, so that their controller creates both again.
 func replaceLostPVCs(s situation) Way {
-	names := statefulpod.LocalClaims(s.down)
+	names := statefulpod.LocalPVCs(s.down)
 	if len(names) == 0 || statefulpod.ActiveRebuild(s.down) != nil {
 		return Way{}
 	}

@@ -16,7 +16,7 @@ func TestLostVolume(t *testing.T) {
 		in.Nodes = map[string]Node{"n2": node}
 		member := &in.StatefulPods[2]
 		member.Spec.Guarded, member.Status.NodeBound, member.Status.LocalClaims = true, true, local
-		return New(*in).Own("db-2", Step{})
+		return New(*in).OwnCause("db-2", Step{})
 	}
 	c := pending(Node{Lost: true}, "data-db-2")
 	require.Equal(t, CodePVCLost, c.Code)
@@ -34,7 +34,7 @@ func TestOnlyCopy(t *testing.T) {
 		in := rollout(acmrequest.CodeOnlyCopy).with(labeled, drained).with(changes...)
 		step := Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}
 		step.Reasons[0].Kind = kind
-		return New(*in).Root("db-0", step)
+		return New(*in).RootCause("db-0", step)
 	}
 	c := held(v1alpha1.KindFinal)
 	require.True(t, c.NeedsPerson())

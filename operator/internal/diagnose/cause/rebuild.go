@@ -65,7 +65,7 @@ func rebuildCorruptMember(s situation) Way {
 
 // rebuildOffDeadNode offers a rebuild for a member with a local disk on a node that is not Ready.
 func rebuildOffDeadNode(s situation) Way {
-	if s.down == nil || len(statefulpod.LocalClaims(s.down)) == 0 {
+	if s.down == nil || len(statefulpod.LocalPVCs(s.down)) == 0 {
 		return Way{}
 	}
 	return offerRebuild(s, "if the node will not return, ").withRisk("the rebuild continues only once the node is deleted or declared lost")

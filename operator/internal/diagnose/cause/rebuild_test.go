@@ -44,7 +44,7 @@ func TestRebuildIsOffered(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			causeIn := func(more ...func(*Input)) Cause {
-				return New(*rollout().with(withPVC).with(changes...).with(more...)).Own("db-2", Step{})
+				return New(*rollout().with(withPVC).with(changes...).with(more...)).OwnCause("db-2", Step{})
 			}
 			require.Contains(t, commandsOf(causeIn(labeled)), rebuildCommand)
 			require.NotContains(t, commandsOf(causeIn()), rebuildCommand, "a LiStatefulSet swaps")
@@ -60,20 +60,20 @@ func TestLostVolumeNamesTheConsent(t *testing.T) {
 	const consent = "kubectl annotate --overwrite statefulset/db assent.dev/disruption.lostDisk=Rebuild -n shop"
 	in := rollout().with(labeled, withPVC, down(""), onLocalDisk, nodeLost)
 	in.StatefulPods[2].Spec.Claims, in.StatefulPods[2].Spec.Set, in.StatefulPods[2].Spec.Index = in.Set.Spec.VolumeClaimTemplates, "db", 2
-	commands := commandsOf(New(*in).Own("db-2", Step{}))
+	commands := commandsOf(New(*in).OwnCause("db-2", Step{}))
 	require.Equal(t, rebuildCommand, commands[0])
 	require.Contains(t, commands, consent)
 
 	in.Set.Spec.Disruption = &v1alpha1.Disruption{LostDisk: v1alpha1.LostDiskRebuild}
-	require.NotContains(t, commandsOf(New(*in).Own("db-2", Step{})), consent)
+	require.NotContains(t, commandsOf(New(*in).OwnCause("db-2", Step{})), consent)
 
 	in.Set.Spec.Policy = "default"
-	require.Contains(t, commandsOf(New(*in).Own("db-2", Step{}))[0], "delete pvc", "that policy refuses a rebuild")
+	require.Contains(t, commandsOf(New(*in).OwnCause("db-2", Step{}))[0], "delete pvc", "that policy refuses a rebuild")
 }
 
 func TestAStepThatWaitsForARebuildOffersItsWayBack(t *testing.T) {
 	in := rollout(acmrequest.CodeRebuildWaiting).with(labeled, withPVC, drained, rebuilding)
 	step := Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}
 	step.Reasons[0].Author, step.Reasons[0].Subject = v1alpha1.AuthorOperator, "db-2"
-	require.Contains(t, firstForEditor(New(*in).Root("db-0", step)).Command, "--pod db-2 --cancel")
+	require.Contains(t, firstForEditor(New(*in).RootCause("db-0", step)).Command, "--pod db-2 --cancel")
 }

@@ -25,7 +25,7 @@ func (f *Finder) OfSet() []Cause {
 	// A StatefulSet creates its pods in order, so a pod that is down explains those that are missing.
 	wanted := ptr.Deref(set.Spec.Replicas, 1)
 	if f.in.isGuarded() && set.Status.Replicas < wanted && len(f.faults) == 0 {
-		message := fmt.Sprintf("%s has created %d of %d pods", workload.FactsOf(set).Maker, set.Status.Replicas, wanted)
+		message := fmt.Sprintf("%s has created %d of %d pods", workload.FactsOf(set).Creator, set.Status.Replicas, wanted)
 		c := situation{Input: f.in}.newCause(CodeMissing, message, set.Status.Summary.Since)
 		if refused := workload.FactsOf(set).Refused; refused != "" { // the guard has tried the Pod in a dry run
 			c = c.at.newCause(acmrequest.CodePodRefused, refused, c.Since)
@@ -65,16 +65,16 @@ func (in *Input) hasSilentMembers() bool {
 	return len(in.Set.Status.SilentMembers) > 0 || slices.ContainsFunc(in.Siblings, func(s Input) bool { return s.hasSilentMembers() })
 }
 
-// Behind returns the cause for a set whose status is about an earlier generation.
-func (f *Finder) Behind() Cause {
+// StaleStatusCause returns the cause for a set whose status is about an earlier generation.
+func (f *Finder) StaleStatusCause() Cause {
 	c := situation{Input: f.in}.newCause("", "the operator has not seen the newest edit yet", nil)
 	c.advice = advice{endsWhen: "the operator has seen it", details: []way{operatorPods}}
 	return c
 }
 
-// TopDown returns the cause for a StatefulSet whose update strategy keeps lower pods waiting behind the highest old one.
+// TopDownCause returns the cause for a StatefulSet whose update strategy keeps lower pods waiting behind the highest old one.
 // For any other set it returns the zero Cause.
-func (f *Finder) TopDown() Cause {
+func (f *Finder) TopDownCause() Cause {
 	if !f.in.TopDown {
 		return Cause{}
 	}

@@ -114,7 +114,7 @@ func (s situation) kubectlCommand(args ...string) string {
 // workloadRef names the object that users edit, as kubectl takes it.
 func (s situation) workloadRef() string {
 	if s.isGuarded() {
-		return guard.Edited(s.Set)
+		return guard.EditTarget(s.Set)
 	}
 	return "lss/" + s.Set.Name
 }

@@ -93,7 +93,7 @@ func causeWith(l listedCode, changes ...func(*Input)) Cause {
 		step.State = v1alpha1.Denied
 	}
 	if !strings.Contains(l.givenBy, "status.cause") && !strings.Contains(l.givenBy, "on a Node") {
-		return New(*in).Root("db-0", step)
+		return New(*in).RootCause("db-0", step)
 	}
 	// The code is about db-2, or its node.
 	in.StatefulPods[2].Status.DeletedClaims = []string{"data-db-2"}
@@ -166,7 +166,7 @@ func requireWayForward(t *testing.T, shape string, c Cause, mayAsk bool) {
 func TestACodeWithoutAdviceHasNoWayForward(t *testing.T) {
 	in := rollout("operator.new_reason")
 	in.Operations[0].Status.Instances[0].Reasons[0].Author = v1alpha1.AuthorOperator
-	c := New(*in).Root("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]})
+	c := New(*in).RootCause("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]})
 	require.Empty(t, c.EndsWhen())
 	require.Empty(t, firstForEditor(c).Command)
 }
@@ -215,7 +215,7 @@ func TestGoAhead(t *testing.T) {
 			op := c.in.Operations[0]
 			at := slices.IndexFunc(op.Status.Instances, func(s v1alpha1.InstanceStatus) bool { return len(s.Reasons) > 0 })
 			step := Step{op, &op.Status.Instances[at]}
-			require.Regexp(t, c.want, firstForEditor(New(*c.in).Root(step.Pod, step)).Command)
+			require.Regexp(t, c.want, firstForEditor(New(*c.in).RootCause(step.Pod, step)).Command)
 		})
 	}
 }
@@ -235,7 +235,7 @@ func TestTheFloorLeavesOnlyAsking(t *testing.T) {
 		in := rollout("window.freeze shop.backup").with(changes...)
 		step := Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}
 		step.Reasons[0].Kind = v1alpha1.KindFloor
-		c := New(*in).Root("db-0", step)
+		c := New(*in).RootCause("db-0", step)
 		first := firstForEditor(c)
 		require.True(t, first.Command == "" || first.CallsOff, first.Command)
 		require.Contains(t, c.WhomToAsk(), "floor")
@@ -244,7 +244,7 @@ func TestTheFloorLeavesOnlyAsking(t *testing.T) {
 
 func TestNoFurtherPodGetsARevisionThatHasFailed(t *testing.T) {
 	in := rollout("cap.full", "", "").with(down("CrashLoopBackOff"), verifying)
-	for _, w := range New(*in).Root("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}).Ways() {
+	for _, w := range New(*in).RootCause("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}).Ways() {
 		require.Empty(t, w.Risk, w.Command)
 	}
 }
@@ -255,13 +255,13 @@ func TestSickness(t *testing.T) {
 		"is unresponsive: too many clients. That error":                          {Problem: "too many clients", Silent: true, Errs: true},
 		"is unhealthy: link down. A restart may help":                            {Problem: "link down"},
 	} {
-		require.Contains(t, New(*rollout().with(sick(s))).Own("db-1", Step{}).Message, want)
+		require.Contains(t, New(*rollout().with(sick(s))).OwnCause("db-1", Step{}).Message, want)
 	}
 	t.Run("the only pod of its set is blamed beside a leader", func(t *testing.T) {
 		for _, led := range []bool{true, false} {
 			in := rollout().with(sick(Sickness{BesideLeader: led}))
 			in.StatefulPods, in.Set.Status.Replicas = in.StatefulPods[1:2], 1
-			require.Equal(t, led, New(*in).Own("db-1", Step{}).Code == CodeMemberDown)
+			require.Equal(t, led, New(*in).OwnCause("db-1", Step{}).Code == CodeMemberDown)
 		}
 	})
 }
@@ -273,12 +273,12 @@ func TestAnUndoThatWaitsForReadyIsOfferedEarlier(t *testing.T) {
 	policy.Spec.Actions = []v1alpha1.Action{{Need: "other"}, {Need: "evacuate"}}
 	policy.Status.Actions = []v1alpha1.ActionRecord{{Pod: "db-2", Need: v1alpha1.Need{Action: "evacuate"}, Undo: &v1alpha1.Call{}}}
 	in.Set.Spec.Policy, in.Policies = "orders", []v1alpha1.Policy{policy}
-	c := New(*in).Own("db-2", Step{})
+	c := New(*in).OwnCause("db-2", Step{})
 	require.NotContains(t, c.EndsWhen(), "by itself")
 	require.Contains(t, firstForEditor(c).Command, `"path":"/spec/actions/1/undoWhen","value":"PodRunning"`)
 
 	in.Policies[0].Spec.Actions[1].UndoWhen = v1alpha1.UndoPodRunning
-	require.Empty(t, New(*in).Own("db-2", Step{}).Ways())
+	require.Empty(t, New(*in).OwnCause("db-2", Step{}).Ways())
 }
 
 func TestASharedPolicyKeepsGuardingOtherApplications(t *testing.T) {
@@ -289,7 +289,7 @@ func TestASharedPolicyKeepsGuardingOtherApplications(t *testing.T) {
 			policy.Status.Sets = append(policy.Status.Sets, v1alpha1.PolicySet{Name: name})
 		}
 		in.Set.Spec.Policy, in.Policies = "team", []v1alpha1.Policy{policy}
-		return firstForEditor(New(*in).Root("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}))
+		return firstForEditor(New(*in).RootCause("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}))
 	}
 	alone, shared := []string{"db"}, []string{"cache", "db"}
 	require.Contains(t, first("shop.backup", alone, labeled).Command, `patch policies.assent.dev team`)
@@ -304,7 +304,7 @@ func TestASharedPolicyKeepsGuardingOtherApplications(t *testing.T) {
 
 func TestARebuildIsNotTheOnlyWay(t *testing.T) {
 	in := rollout("caught_up.lagging").with(labeled, drained, withPVC, sick(Sickness{NeedsRebuild: true}))
-	ways := New(*in).Root("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}).Ways()
+	ways := New(*in).RootCause("db-0", Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}).Ways()
 	require.False(t, ways[0].GoesAhead(), "the plugin would leave the next one out")
 	require.Contains(t, ways[1].Command, "delete pvc data-db-1")
 	require.Contains(t, ways[2].Command, "delete pod db-0")

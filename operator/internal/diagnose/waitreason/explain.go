@@ -17,8 +17,8 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// ClaimDeletedAdvice says what to do about a deleted PVC that exists only as long as its Pod runs.
-const ClaimDeletedAdvice = "back up the data, then scale the pod in and out again, or retire its node"
+// PVCDeletedAdvice says what to do about a deleted PVC that exists only as long as its Pod runs.
+const PVCDeletedAdvice = "back up the data, then scale the pod in and out again, or retire its node"
 
 // stageInProgress says what an approved stage does to a pod.
 var stageInProgress = map[v1alpha1.Stage]string{

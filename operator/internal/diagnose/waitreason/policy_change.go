@@ -10,9 +10,9 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Held names the set's Operations that have denied or waiting steps, for the event that their policy no longer decides.
+// DescribeBlockedOperations names the set's Operations that have denied or waiting steps, for the event that their policy no longer decides.
 // The denied ones come first, since an event's text is cut.
-func Held(set string, operations []v1alpha1.Operation) (text string, found bool) {
+func DescribeBlockedOperations(set string, operations []v1alpha1.Operation) (text string, found bool) {
 	var denied, waiting []string
 	for i := range operations {
 		op := &operations[i]

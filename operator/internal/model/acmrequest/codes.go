@@ -25,7 +25,7 @@ const (
 	CodeNodeOthers      = "node.others"
 	CodeSwaps           = "cap.swaps"
 	CodeForced          = "override.forced"
-	CodeClaimDeleted    = "claim.deleted"
+	CodePVCDeleted      = "claim.deleted"
 	CodeOwnerBusy       = "owner.busy"
 	CodeSizeUnknown     = "owner.size_unknown"
 	CodePreparing       = "cap.preparing"

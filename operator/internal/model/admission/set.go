@@ -43,8 +43,8 @@ type Verdict struct {
 	Warnings []string
 	// Templates are the new, readable pod templates by field path. The webhook tries them in a dry run.
 	Templates map[string]Template
-	// Claims are the PVC templates with new unknown fields, by field path. Only the API server can check those.
-	Claims map[string]*v1alpha1.VolumeClaimTemplate
+	// PVCTemplates are the PVC templates with new unknown fields, by field path. Only the API server can check those.
+	PVCTemplates map[string]*v1alpha1.VolumeClaimTemplate
 }
 
 // Template is a pod template with a volume for each of the set's PVCs.
@@ -56,7 +56,7 @@ type Template struct {
 // Review checks what the edit changes, and nothing else. So a mistake that an earlier version accepted, or that was stored while the webhook
 // was unreachable, never blocks another edit.
 func Review(e Edit) Verdict {
-	r := &review{Edit: e, out: Verdict{Templates: map[string]Template{}, Claims: map[string]*v1alpha1.VolumeClaimTemplate{}}}
+	r := &review{Edit: e, out: Verdict{Templates: map[string]Template{}, PVCTemplates: map[string]*v1alpha1.VolumeClaimTemplate{}}}
 	r.created = e.Old == nil
 	if r.created {
 		r.Old = &v1alpha1.LiStatefulSet{}
@@ -115,10 +115,10 @@ func (r *review) checkBreakGlass() {
 	case override.TooLong(o, r.Now) != nil:
 		r.addProblem("%s", override.TooLong(o, r.Now))
 	default:
-		if err := override.Missing(o, r.Operations); err != nil {
+		if err := override.CheckForcedOperation(o, r.Operations); err != nil {
 			r.addProblem("%s", err)
 		}
-		if idle := override.Idle(o, r.Operations); idle != "" {
+		if idle := override.DescribeUnusedChecks(o, r.Operations); idle != "" {
 			r.addWarning("%s: checks: %s", name, idle)
 		}
 	}
@@ -156,7 +156,7 @@ func (r *review) collectPVCTemplates() {
 			return old.Name == t.Name && old.UnknownSpec == t.UnknownSpec
 		}
 		if t.UnknownSpec != "" && !slices.ContainsFunc(r.Old.Spec.VolumeClaimTemplates, same) {
-			r.out.Claims["spec.volumeClaimTemplates["+t.Name+"]"] = t
+			r.out.PVCTemplates["spec.volumeClaimTemplates["+t.Name+"]"] = t
 		}
 	}
 }

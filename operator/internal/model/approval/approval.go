@@ -61,14 +61,14 @@ type Approval struct {
 	Deadline time.Time
 }
 
-// Held is an approval that this leadership term keeps in memory, with its phase.
-type Held struct {
+// Tracked is an approval that this leadership term keeps in memory, with its phase.
+type Tracked struct {
 	Approval
 	Phase Phase
 }
 
 // Expired reports whether the act may not be sent anymore.
-func (h Held) Expired(now time.Time) bool { return !now.Before(h.Deadline) }
+func (h Tracked) Expired(now time.Time) bool { return !now.Before(h.Deadline) }
 
 // Revocable reports whether it is certain that no act is on its way.
-func (h Held) Revocable() bool { return h.Phase == Received || h.Phase == Recorded }
+func (h Tracked) Revocable() bool { return h.Phase == Received || h.Phase == Recorded }

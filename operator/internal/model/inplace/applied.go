@@ -14,7 +14,7 @@ import (
 // name. No runtime distinguishes the two cases.
 const minRunning = 10 * time.Second
 
-// Behind returns which part of the last in-place change the Pod's node has not applied yet, or "" if it has applied all.
+// PendingChange returns which part of the last in-place change the Pod's node has not applied yet, or "" if it has applied all.
 // in is the time until that ends by itself; zero if that is not known.
 //
 // Two rules of the kubelet decide (pkg/kubelet):
@@ -22,7 +22,7 @@ const minRunning = 10 * time.Second
 //     the newest spec that it has seen (containerChanged and HashContainer).
 //   - It syncs a Pod for one spec at a time, and reports the status before it acts (Kubelet.SyncPod). So a status with the
 //     newest generation shows all that was done for earlier specs, and maybe nothing of what the newest needs.
-func Behind(pod *corev1.Pod, now time.Time) (why string, in time.Duration) {
+func PendingChange(pod *corev1.Pod, now time.Time) (why string, in time.Duration) {
 	if trueCondition(pod, corev1.PodResizeInProgress) != nil {
 		return "its containers are being resized", 0
 	}

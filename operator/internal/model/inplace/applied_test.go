@@ -83,7 +83,7 @@ func (k *kubelet) act() *kubelet {
 
 // behind asks long after the last start.
 func (k *kubelet) behind() string {
-	why, _ := Behind(k.pod, noon.Add(time.Hour))
+	why, _ := PendingChange(k.pod, noon.Add(time.Hour))
 	return why
 }
 
@@ -123,7 +123,7 @@ func TestBehind(t *testing.T) {
 	t.Run("a node without generations gets time to stop the container", func(t *testing.T) {
 		k := started(t).change("db:2", "s:1").change("db:1", "s:1")
 		k.pod.Status.ObservedGeneration, k.pod.Spec.TerminationGracePeriodSeconds = 0, ptr.To[int64](120)
-		why, in := Behind(k.pod, noon)
+		why, in := PendingChange(k.pod, noon)
 		require.Contains(t, why, "may still restart container main")
 		require.Equal(t, 3*time.Minute, in)
 		require.Empty(t, k.behind())

@@ -93,8 +93,8 @@ func recordOf(pod *corev1.Pod) *Record {
 	return r
 }
 
-// Since returns when the last in-place change was sent, or the zero time.
-func Since(pod *corev1.Pod) time.Time {
+// LastChangeTime returns when the last in-place change was sent, or the zero time.
+func LastChangeTime(pod *corev1.Pod) time.Time {
 	if r := recordOf(pod); r != nil {
 		return r.At.Time
 	}

@@ -126,11 +126,11 @@ func TestAChangeIsCarriedOutWhenItsContainersAreOthers(t *testing.T) {
 	} {
 		pod := next(t, running(), newImage).Pod
 		c.then(pod)
-		why, in := Behind(pod, noon)
+		why, in := PendingChange(pod, noon)
 		require.Equal(t, c.why, why, name)
 		require.Equal(t, c.in, in, name)
 	}
-	why, _ := Behind(running(), noon)
+	why, _ := PendingChange(running(), noon)
 	require.Empty(t, why, "a Pod that was never changed")
 }
 
@@ -140,10 +140,10 @@ func TestARuntimeWithoutContainerIDsTellsByTheImage(t *testing.T) {
 		pod.Status.ContainerStatuses[i].ContainerID, pod.Status.ContainerStatuses[i].ImageID = "", ""
 	}
 	pod = next(t, pod, newImage).Pod
-	why, _ := Behind(pod, noon)
+	why, _ := PendingChange(pod, noon)
 	require.NotEmpty(t, why)
 	pod.Status.ContainerStatuses[0].Image = "db:2"
-	why, _ = Behind(pod, noon)
+	why, _ = PendingChange(pod, noon)
 	require.Empty(t, why)
 }
 

@@ -29,14 +29,14 @@ func resizeVerdict(pod *corev1.Pod, now time.Time) Step {
 	progress := trueCondition(pod, corev1.PodResizeInProgress)
 	// A condition may be true since an earlier resize.
 	since := func(c *corev1.PodCondition) time.Time {
-		if asked := Since(pod); asked.After(c.LastTransitionTime.Time) {
+		if asked := LastChangeTime(pod); asked.After(c.LastTransitionTime.Time) {
 			return asked
 		}
 		return c.LastTransitionTime.Time
 	}
 	switch {
 	case nodeLagsGeneration(pod):
-		return waitOrRefuse(nodeSilentMessage, Since(pod), verdictTimeout, now)
+		return waitOrRefuse(nodeSilentMessage, LastChangeTime(pod), verdictTimeout, now)
 	case pending != nil:
 		why := "its node cannot resize the containers: " + conditionText(pending)
 		if pending.Reason == corev1.PodReasonInfeasible {
@@ -49,7 +49,7 @@ func resizeVerdict(pod *corev1.Pod, now time.Time) Step {
 		return waitOrRefuse("its containers are being resized", since(progress), resizeTimeout+gracePeriod(pod), now)
 	case !nodeHasReportedResize(pod):
 		// Before Kubernetes 1.34 a Pod does not say which change its node has seen.
-		if s := waitOrRefuse(nodeSilentMessage, Since(pod), verdictTimeout, now); s.Kind == Wait {
+		if s := waitOrRefuse(nodeSilentMessage, LastChangeTime(pod), verdictTimeout, now); s.Kind == Wait {
 			return s
 		}
 	}

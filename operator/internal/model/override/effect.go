@@ -9,9 +9,9 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Missing returns an error if the override forces an Operation that does not exist. The error lists the open
+// CheckForcedOperation returns an error if the override forces an Operation that does not exist. The error lists the open
 // Operations.
-func Missing(o *v1alpha1.Override, operations []v1alpha1.Operation) error {
+func CheckForcedOperation(o *v1alpha1.Override, operations []v1alpha1.Operation) error {
 	var open []string
 	for i := range operations {
 		if operations[i].Name == o.Force {
@@ -31,10 +31,10 @@ func Missing(o *v1alpha1.Override, operations []v1alpha1.Operation) error {
 	return annotationError("force: the set has no Operation %q; the open Operations are %s", o.Force, strings.Join(open, ", "))
 }
 
-// Idle names the override's checks that no pod waits for, and what the pods do wait for. That reveals misspelled names.
+// DescribeUnusedChecks names the override's checks that no pod waits for, and what the pods do wait for. That reveals misspelled names.
 // It is only a hint: the ACM alone knows all checks, and an override may come early. The text is empty if every check
 // is in use, or if no pod waits for a policy.
-func Idle(o *v1alpha1.Override, operations []v1alpha1.Operation) string {
+func DescribeUnusedChecks(o *v1alpha1.Override, operations []v1alpha1.Operation) string {
 	codes := map[string]bool{}
 	for i := range operations {
 		for _, s := range operations[i].Status.Instances {

@@ -26,11 +26,11 @@ func TestAnOverrideForAnOperationThatDoesNotExistNamesThoseThatDo(t *testing.T) 
 	ended := waiting("db-0-dep-1", "quorum.majority")
 	ended.Status.Instances[0].State = v1alpha1.Succeeded
 	open := []v1alpha1.Operation{waiting("db-0-out-3", "x"), waiting("db-0-dep-2", "x"), ended}
-	require.ErrorContains(t, Missing(force, open), `force: the set has no Operation "db-0-dep-4"; open are db-0-dep-2, db-0-out-3`)
-	require.ErrorContains(t, Missing(force, open[2:]), `force: the set has no Operation "db-0-dep-4", and none is open`)
-	require.NoError(t, Missing(force, append(open, waiting("db-0-dep-4", "x"))))
-	require.NoError(t, Missing(&v1alpha1.Override{Force: "db-0-dep-1"}, open), "it may have ended because of the order")
-	require.NoError(t, Missing(&v1alpha1.Override{Checks: []string{"quorum"}}, nil))
+	require.ErrorContains(t, CheckForcedOperation(force, open), `force: the set has no Operation "db-0-dep-4"; open are db-0-dep-2, db-0-out-3`)
+	require.ErrorContains(t, CheckForcedOperation(force, open[2:]), `force: the set has no Operation "db-0-dep-4", and none is open`)
+	require.NoError(t, CheckForcedOperation(force, append(open, waiting("db-0-dep-4", "x"))))
+	require.NoError(t, CheckForcedOperation(&v1alpha1.Override{Force: "db-0-dep-1"}, open), "it may have ended because of the order")
+	require.NoError(t, CheckForcedOperation(&v1alpha1.Override{Checks: []string{"quorum"}}, nil))
 }
 
 func TestChecksThatHoldNothingUpAreToldBesideThoseThatDo(t *testing.T) {
@@ -48,6 +48,6 @@ func TestChecksThatHoldNothingUpAreToldBesideThoseThatDo(t *testing.T) {
 		"nobody waits":           {v1alpha1.Override{Checks: []string{"quorum"}, Indices: []int32{7}}, ""},
 		"an Operation is forced": {v1alpha1.Override{Force: "a"}, ""},
 	} {
-		require.Equal(t, c.want, Idle(&c.override, ops), name)
+		require.Equal(t, c.want, DescribeUnusedChecks(&c.override, ops), name)
 	}
 }

@@ -30,7 +30,7 @@ func TestRequestFor(t *testing.T) {
 		set.Annotations = map[string]string{Annotation("db-1"): text}
 		return RequestFor(set, "db-1")
 	}
-	for _, usable := range []Request{{ID: "a", ClaimUIDs: []string{"u"}}, {ID: "a", Cancel: true}} {
+	for _, usable := range []Request{{ID: "a", PVCUIDs: []string{"u"}}, {ID: "a", Cancel: true}} {
 		require.Equal(t, usable, read(usable.Encode()))
 	}
 	for _, text := range []string{"", "true", "{", `{"id":"a"}`, `{"claimUIDs":["u"]}`, `{"cancel":true,"id":"` + strings.Repeat("a", 101) + `"}`} {
@@ -112,7 +112,7 @@ func TestProgressOf(t *testing.T) {
 		s.Spec.Rebuild = &v1alpha1.Rebuild{ID: "a", Request: "a"}
 		s.Status.Rebuild = &v1alpha1.RebuildStatus{ID: "a", Phase: v1alpha1.RebuildCompleted}
 		require.Equal(t, Failed, ProgressOf("b", set, s, nil).State)
-		set.Annotations = map[string]string{Annotation("db-1"): Request{ID: "b", ClaimUIDs: []string{"u"}}.Encode()}
+		set.Annotations = map[string]string{Annotation("db-1"): Request{ID: "b", PVCUIDs: []string{"u"}}.Encode()}
 		require.Equal(t, Unread, ProgressOf("b", set, s, nil).State)
 		s.Spec.Rebuild = &v1alpha1.Rebuild{ID: "b", Request: "b"}
 		require.Equal(t, Unread, ProgressOf("b", set, s, nil).State)

@@ -17,8 +17,8 @@ const maxIDLength = 100
 // Request is what a person wants for one pod. It is an annotation of the stand-in, since users cannot write StatefulPods.
 type Request struct {
 	ID string `json:"id"`
-	// ClaimUIDs are the PVCs to delete. A request that is read again, or restored from a backup, therefore hits no other PVC.
-	ClaimUIDs []string `json:"claimUIDs,omitempty"`
+	// PVCUIDs are the PVCs to delete. A request that is read again, or restored from a backup, therefore hits no other PVC.
+	PVCUIDs []string `json:"claimUIDs,omitempty"`
 	// Cancel ends the rebuild with that id.
 	Cancel bool `json:"cancel,omitempty"`
 }
@@ -36,7 +36,7 @@ func RequestFor(set *v1alpha1.LiStatefulSet, pod string) Request {
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		return Request{}
 	}
-	namesPVCs := len(r.ClaimUIDs) > 0 || r.Cancel
+	namesPVCs := len(r.PVCUIDs) > 0 || r.Cancel
 	if r.ID == "" || len(r.ID) > maxIDLength || !namesPVCs {
 		return Request{}
 	}

@@ -18,7 +18,7 @@ func Refusal(set *v1alpha1.LiStatefulSet) string {
 	case workload.Of(set).Creates():
 		return fmt.Sprintf("%s is a LiStatefulSet, whose pods get new volumes by a swap; retire the pod's node", set.Name)
 	case facts.Kind != guard.StatefulSetKind.Kind:
-		return fmt.Sprintf("the pods of %s belong to no guarded StatefulSet; replace a member through %s", set.Name, facts.Maker)
+		return fmt.Sprintf("the pods of %s belong to no guarded StatefulSet; replace a member through %s", set.Name, facts.Creator)
 	case facts.Owned:
 		return fmt.Sprintf("StatefulSet %s has an owner, such as an operator's resource; replace a member through that owner", set.Name)
 	case facts.Observed:
@@ -35,7 +35,7 @@ func HasConsent(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) bool {
 	if set == nil || set.Spec.Disruption == nil || set.Spec.Disruption.LostDisk != v1alpha1.LostDiskRebuild {
 		return false
 	}
-	fromTemplates := statefulpod.ClaimNames(s)
+	fromTemplates := statefulpod.PVCNames(s)
 	isOther := func(pvc string) bool { return !slices.Contains(fromTemplates, pvc) }
-	return maintenance.CannotSwap(s) && !slices.ContainsFunc(statefulpod.LocalClaims(s), isOther)
+	return maintenance.CannotSwap(s) && !slices.ContainsFunc(statefulpod.LocalPVCs(s), isOther)
 }

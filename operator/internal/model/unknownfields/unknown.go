@@ -50,8 +50,8 @@ func Decode(raw []byte, into any) (Fields, error) {
 	return f, err
 }
 
-// OfClaim returns the PVC fields in a template's UnknownSpec, which must not be empty.
-func OfClaim(t *v1alpha1.VolumeClaimTemplate) (Fields, error) {
+// OfPVCTemplate returns the PVC fields in a template's UnknownSpec, which must not be empty.
+func OfPVCTemplate(t *v1alpha1.VolumeClaimTemplate) (Fields, error) {
 	return Decode([]byte(`{"spec":`+t.UnknownSpec+`}`), &corev1.PersistentVolumeClaim{})
 }
 

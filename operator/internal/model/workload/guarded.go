@@ -35,14 +35,14 @@ func (k guarded) Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIn
 		return e
 	}
 	e.Restart = statefulpod.WantedRestart(pod)
-	restartUnderWay := e.Restart != "" && statefulpod.Open(pod)
+	restartUnderWay := e.Restart != "" && statefulpod.HasOpenGrant(pod)
 	restarts := e.Restart != pod.Spec.Restart || restartUnderWay
 	// A pod that is left from an earlier rollout may be broken. The controller would delete it too, and recreate it at the current revision.
 	downInOrderedRollout := g.TopDown && !m.Available
 	switch {
 	case restarts, g.Updates(pod) && (m.Leaves || downInOrderedRollout):
 		e.Revision = k.ComesBackAt(set, pod)
-	case k.RollsOut(set, i), !g.Updates(pod) && (i >= g.Partition || statefulpod.Open(pod)):
+	case k.RollsOut(set, i), !g.Updates(pod) && (i >= g.Partition || statefulpod.HasOpenGrant(pod)):
 		e.Revision = g.RevisionOf(i)
 	}
 	return e

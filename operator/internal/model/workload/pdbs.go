@@ -26,8 +26,8 @@ func PDBsOf(pod *corev1.Pod, set string, all []policyv1.PodDisruptionBudget) (ow
 	return own, others
 }
 
-// HeldBy returns the reason for a step whose eviction these PDBs refuse. pdbs must not be empty.
-func HeldBy(pdbs []*policyv1.PodDisruptionBudget) v1alpha1.Reason {
+// PDBRefusalReason returns the reason for a step whose eviction these PDBs refuse. pdbs must not be empty.
+func PDBRefusalReason(pdbs []*policyv1.PodDisruptionBudget) v1alpha1.Reason {
 	name := pdbs[0].Name
 	if len(pdbs) > 1 {
 		first := min(name, pdbs[1].Name)

@@ -77,17 +77,17 @@ type Facts struct {
 	// Kind of the object that users edit, and the Generation of it that the stand-in was made from.
 	Kind       string
 	Generation int64
-	// Maker names who creates the pods, such as "StatefulSet db". Owned: an operator runs the workload.
-	Maker string
-	Owned bool
+	// Creator names who creates the pods, such as "StatefulSet db". Owned: an operator runs the workload.
+	Creator string
+	Owned   bool
 	// Veto is why drains wait; nil if they need not.
 	Veto *v1alpha1.Reason
 	// Revision is the workload's name for its template; empty when the operator names it.
 	Revision string
 	// Selector finds the pods from their creation on; nil when only our labels do.
 	Selector *metav1.LabelSelector
-	// Hold is the value of the label assent.dev/guard.
-	Hold v1alpha1.Hold
+	// GuardLabel is the value of the label assent.dev/guard.
+	GuardLabel v1alpha1.Hold
 	// Refused is the API server's refusal of a write by the guard controller. Problem is a setting of the workload that has no effect.
 	Refused, Problem string
 	// Observed is true if no step needs an approval, and the pods have no StatefulPods. Suspended is true if that is because of
@@ -104,8 +104,8 @@ func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
 	}
 	g := set.Spec.Guards
 	return Facts{
-		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, Hold: g.Hold, Refused: g.Refused, Problem: g.Problem,
-		Observed: guard.HoldsNothing(set), Suspended: guard.Suspended(set), Maker: guard.Maker(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto,
+		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, GuardLabel: g.Hold, Refused: g.Refused, Problem: g.Problem,
+		Observed: guard.HoldsNothing(set), Suspended: guard.Suspended(set), Creator: guard.PodCreator(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto,
 		DrainsPass: !g.Held().Has(v1alpha1.HeldDrains), RolloutsPass: !g.Held().Has(v1alpha1.HeldRollouts),
 	}
 }

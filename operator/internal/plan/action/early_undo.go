@@ -44,6 +44,6 @@ func newContainersRun(pod *corev1.Pod, now time.Time) bool {
 		return false
 	}
 	// After an update in place, the old containers run until the node has replaced them.
-	behind, _ := inplace.Behind(pod, now)
+	behind, _ := inplace.PendingChange(pod, now)
 	return behind == ""
 }

@@ -185,7 +185,7 @@ func (in Input) stepOf(r *v1alpha1.ActionRecord) *v1alpha1.InstanceStatus {
 // shouldUndo reports whether the call is to be undone now. An edit of the Policy never undoes what an approved step relies on.
 func (in Input) shouldUndo(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus, asked *v1alpha1.ActionRecord) bool {
 	switch {
-	case step == nil, !Stands(r, step.NeedsSince):
+	case step == nil, !IsCurrent(r, step.NeedsSince):
 		return true
 	case in.awaitsPod(r, step):
 		return newContainersRun(in.Pods[r.Pod], in.Now)

@@ -15,8 +15,8 @@ type Key struct{ Pod, Action, Subject string }
 // KeyOf returns the record's key.
 func KeyOf(r *v1alpha1.ActionRecord) Key { return Key{r.Pod, r.Need.Action, r.Need.Subject} }
 
-// Stands reports whether the record is for one of its step's present needs, and not for an earlier time that the step had that need.
-func Stands(r *v1alpha1.ActionRecord, needsSince map[string]metav1.Time) bool {
+// IsCurrent reports whether the record is for one of its step's present needs, and not for an earlier time that the step had that need.
+func IsCurrent(r *v1alpha1.ActionRecord, needsSince map[string]metav1.Time) bool {
 	since, has := needsSince[r.Need.Action]
 	return has && r.UndoingSince == nil && since.Equal(&r.Since)
 }

@@ -21,7 +21,7 @@ func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.S
 		return !returns && !w.resolved.keepsData
 	}
 	// In a top-down update the StatefulSet's status determines the next revision, and it changes without an edit.
-	if s := w.statefulSet; s != nil && FromTheTop(s) && present != nil {
+	if s := w.statefulSet; s != nil && UpdatesTopDown(s) && present != nil {
 		return returns && nextRevision(s, pod.Spec.Index, oldPodCount(s, w.revisionOf(present))) == pod.Spec.Revision
 	}
 	return returns && !g.Updates(pod)

@@ -34,8 +34,8 @@ func deletionRequestedAt(s *v1alpha1.StatefulPod) time.Time {
 	return at
 }
 
-// Among returns a hash of the identity and availability of an application's pods, except one.
-func Among(pods []corev1.Pod, except string) string {
+// HashOfOtherPods returns a hash of the identity and availability of an application's pods, except one.
+func HashOfOtherPods(pods []corev1.Pod, except string) string {
 	var sum uint64 // a sum does not depend on the order of the pods
 	for i := range pods {
 		if pod := &pods[i]; pod.Name != except {
@@ -53,7 +53,7 @@ func Among(pods []corev1.Pod, except string) string {
 func (d *Delete) RecordDeletionRequest(s *v1alpha1.StatefulPod, pods []corev1.Pod, now time.Time) *v1alpha1.StatefulPod {
 	next := s.DeepCopy()
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationDeletionWish, string(d.Pod.UID))
-	next.Annotations[v1alpha1.AnnotationDeletionWishAmong] = Among(pods, d.Pod.Name)
+	next.Annotations[v1alpha1.AnnotationDeletionWishAmong] = HashOfOtherPods(pods, d.Pod.Name)
 	next.Annotations[v1alpha1.AnnotationDeletionWishBy] = d.User.Username
 	if maps.Equal(s.Annotations, next.Annotations) && now.Sub(deletionRequestedAt(s)) < deletionRequestInterval {
 		return nil

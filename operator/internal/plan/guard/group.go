@@ -212,7 +212,7 @@ func groupIndices(in Input, members []member) []int32 {
 		s := &in.StatefulPods[i]
 		switch {
 		case used[s.Spec.Index]:
-		case statefulpod.Open(s):
+		case statefulpod.HasOpenGrant(s):
 			moved = append(moved, s.Spec.Index)
 		default:
 			others = append(others, s.Spec.Index)

@@ -28,7 +28,7 @@ func Suppose(standIn *v1alpha1.LiStatefulSet, live *appsv1.StatefulSet, edited *
 	s.Status.CurrentRevision = s.Status.UpdateRevision
 	w.statefulSet = s
 	in := Input{Workload: &w, Set: standIn, Hold: standIn.Spec.Guards.Hold, Policy: acmrequest.PolicyLookup{Found: true}}
-	return toStandIn(in, nil), FromTheTop(s)
+	return toStandIn(in, nil), UpdatesTopDown(s)
 }
 
 // revisionFor finds the revision that the controller would reuse for the StatefulSet's template.

@@ -87,13 +87,13 @@ func (m member) wantedPodLabels(set *v1alpha1.LiStatefulSet, revision string) ma
 // SuccessorLabels returns all labels of a Pod that a StatefulSet is creating, or nil if that is left to labelMembers. It must be the Pod
 // that an open grant waits for. Any other may follow from an edit, which the stand-in has to show first.
 func SuccessorLabels(standIn *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, pod *corev1.Pod) map[string]string {
-	workload, holds := Held(standIn)
+	workload, holds := FullyGuardedWorkload(standIn)
 	owner := metav1.GetControllerOfNoCopy(pod)
 	revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 	if !holds || owner == nil || owner.UID != workload || schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind) != StatefulSetKind {
 		return nil
 	}
-	if !metav1.IsControlledBy(s, standIn) || !statefulpod.Open(s) || s.Spec.State != v1alpha1.Running || s.Spec.Revision != revision {
+	if !metav1.IsControlledBy(s, standIn) || !statefulpod.HasOpenGrant(s) || s.Spec.State != v1alpha1.Running || s.Spec.Revision != revision {
 		return nil
 	}
 	return member{pod: pod, index: s.Spec.Index, statefulPod: s}.wantedPodLabels(standIn, revision)

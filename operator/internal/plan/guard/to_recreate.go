@@ -98,7 +98,7 @@ func (r *recreator) planOrderedReady() {
 		case r.isStuckAfterUpdate(pod, s):
 			stoppedByUs = true
 			continue
-		case stoppedByUs && s != nil && (!statefulpod.Open(s) || s.Spec.Grant.Type == v1alpha1.Disrupt):
+		case stoppedByUs && s != nil && (!statefulpod.HasOpenGrant(s) || s.Spec.Grant.Type == v1alpha1.Disrupt):
 			r.planPod(Recreation{Index: i, Revision: s.Spec.Revision}) // as it was: the new revision has not proven itself
 		case !stoppedByUs && pod == nil:
 			r.planDryRun(i)
@@ -113,7 +113,7 @@ func (r *recreator) isStuckAfterUpdate(pod *corev1.Pod, s *v1alpha1.StatefulPod)
 	if pod == nil || s == nil || statefulpod.Terminal(pod) {
 		return false
 	}
-	open := statefulpod.Open(s)
+	open := statefulpod.HasOpenGrant(s)
 	if open && s.Spec.Grant.Type == v1alpha1.Deployment {
 		return true
 	}

@@ -146,7 +146,7 @@ func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index in
 	g := into.Guards
 	g.Revision = s.Status.UpdateRevision
 	g.OnDelete = s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
-	g.TopDown = FromTheTop(s) && s.Status.CurrentRevision != s.Status.UpdateRevision
+	g.TopDown = UpdatesTopDown(s) && s.Status.CurrentRevision != s.Status.UpdateRevision
 	next := cmp.Or(revisionOf(effectivePartition(s, 1)), s.Status.CurrentRevision) // of the pod that is the next to go
 	g.Partition = effectivePartition(s, oldPodCount(s, next))
 	if g.Partition > firstOrdinal(s) {
@@ -187,9 +187,9 @@ func (w *Workload) encodePodTemplate() ([]byte, error) {
 	return fields.Encode(template)
 }
 
-// Held returns the UID of the workload whose rollouts, scale-ins and evictions the set holds. ok is false if it holds none,
+// FullyGuardedWorkload returns the UID of the workload whose rollouts, scale-ins and evictions the set holds. ok is false if it holds none,
 // or not yet all.
-func Held(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
+func FullyGuardedWorkload(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
 	owner := metav1.GetControllerOfNoCopy(set)
 	if owner == nil || !set.StandsIn() {
 		return "", false
@@ -197,16 +197,16 @@ func Held(set *v1alpha1.LiStatefulSet) (workload types.UID, ok bool) {
 	return owner.UID, set.Annotations[v1alpha1.AnnotationGuardedBy] != ""
 }
 
-// Edited returns the object that users edit instead of a stand-in, as kind/name.
-func Edited(standIn *v1alpha1.LiStatefulSet) string {
+// EditTarget returns the object that users edit instead of a stand-in, as kind/name.
+func EditTarget(standIn *v1alpha1.LiStatefulSet) string {
 	if IsGroup(standIn) {
 		return "policies.assent.dev/" + standIn.Spec.Guards.TargetedBy
 	}
 	return strings.ToLower(standIn.Spec.Guards.Kind) + "/" + standIn.Name
 }
 
-// Maker returns a description of the owner that creates a stand-in's pods, for messages.
-func Maker(standIn *v1alpha1.LiStatefulSet) string {
+// PodCreator returns a description of the owner that creates a stand-in's pods, for messages.
+func PodCreator(standIn *v1alpha1.LiStatefulSet) string {
 	g := standIn.Spec.Guards
 	switch {
 	case !IsGroup(standIn):

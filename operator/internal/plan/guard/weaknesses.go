@@ -13,8 +13,8 @@ import (
 const TopDown = "spec.updateStrategy: without rollingUpdate, pods are updated from the highest down, even the leader first or a broken pod last; " +
 	"for the policy's order, add rollingUpdate: {partition: 0}"
 
-// FromTheTop reports whether only the highest old pod of a StatefulSet can be updated. See effectivePartition.
-func FromTheTop(s *appsv1.StatefulSet) bool {
+// UpdatesTopDown reports whether only the highest old pod of a StatefulSet can be updated. See effectivePartition.
+func UpdatesTopDown(s *appsv1.StatefulSet) bool {
 	return s.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && s.Spec.UpdateStrategy.RollingUpdate == nil
 }
 
@@ -24,7 +24,7 @@ func (w *Workload) Weaknesses() (all []string) {
 		return nil
 	}
 	s := w.statefulSet
-	if FromTheTop(s) {
+	if UpdatesTopDown(s) {
 		all = append(all, TopDown)
 	}
 	byLabel := w.resolved.targetedBy == ""

@@ -32,7 +32,7 @@ func backedUp() *world {
 		w.Found.StatefulPods = append(w.Found.StatefulPods, restored(p))
 	}
 	for i := range int32(2) {
-		w.Claims = append(w.Claims, claimOf("db", i))
+		w.PVCs = append(w.PVCs, claimOf("db", i))
 	}
 	return w
 }
@@ -115,14 +115,14 @@ func TestWhatDoesNotFitIsNotTakenOverAndSaysWhatToDo(t *testing.T) {
 			p.Name, p.Spec.Incarnation = "db-1-i1", 1
 			w.StatefulPods = append(w.StatefulPods, p)
 		}, "index 1 has db-1-i1; delete it: kubectl delete statefulpod db-1"},
-		"no claim": {func(w *world) { w.Claims = w.Claims[:1] },
+		"no claim": {func(w *world) { w.PVCs = w.PVCs[:1] },
 			"its PVC data-db-1 does not exist, or not with the label assent.dev/set=db; restore that PVC as it was, or let the pod begin with an empty volume: kubectl delete statefulpod db-1"},
-		"a claim that is going": {func(w *world) { w.Claims[1].DeletionTimestamp = &metav1.Time{Time: noon} },
+		"a claim that is going": {func(w *world) { w.PVCs[1].DeletionTimestamp = &metav1.Time{Time: noon} },
 			"its PVC data-db-1 is being deleted"},
 		"a claim that goes with an earlier set": {func(w *world) {
-			w.Claims[1].OwnerReferences = []metav1.OwnerReference{{Kind: "LiStatefulSet", Name: "db", UID: "earlier"}}
+			w.PVCs[1].OwnerReferences = []metav1.OwnerReference{{Kind: "LiStatefulSet", Name: "db", UID: "earlier"}}
 		}, "its PVC data-db-1 is being deleted"},
-		"another pod's claim": {func(w *world) { w.Claims[1].Labels[v1alpha1.LabelIndex] = "0" },
+		"another pod's claim": {func(w *world) { w.PVCs[1].Labels[v1alpha1.LabelIndex] = "0" },
 			"its PVC data-db-1 has the labels of another pod"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -161,7 +161,7 @@ func TestOfAPodThatWasBeingMovedTheOneWithTheDataIsTakenOver(t *testing.T) {
 			w.Found.StatefulPods = append(w.Found.StatefulPods, next)
 			moved := claimOf("db", 1)
 			moved.Name = "data-db-1-i1"
-			w.Claims = append(w.Claims, moved)
+			w.PVCs = append(w.PVCs, moved)
 			a := Make(w.Input).Adoption
 			require.Len(t, a.StatefulPods, 2)
 			require.Equal(t, c.want, a.StatefulPods[1].Name)
@@ -185,11 +185,11 @@ func TestATakenNameIsToldInTheState(t *testing.T) {
 
 func TestAServiceAndABudgetThatNobodyOwnsAreTakenOver(t *testing.T) {
 	w := set("db", 1, "a").settle()
-	w.Services[0].OwnerReferences, w.Budgets[0].OwnerReferences = nil, nil
+	w.Services[0].OwnerReferences, w.PDBs[0].OwnerReferences = nil, nil
 	p := Make(w.Input)
 	require.Len(t, p.Services, 1)
 	require.True(t, metav1.IsControlledBy(&p.Services[0], w.Set))
-	require.NotNil(t, p.Budget)
+	require.NotNil(t, p.PDB)
 	requireCondition(t, p.Status, v1alpha1.ConditionStalled, metav1.ConditionFalse, "")
 
 	w.Services[0].Labels = nil

@@ -83,15 +83,15 @@ func (w *world) storeServices(p Plan) {
 		w.Services = slices.DeleteFunc(w.Services, func(o corev1.Service) bool { return o.Name == s.Name })
 		w.Services = append(w.Services, s)
 	}
-	for _, b := range p.RemoveBudgets {
-		w.Budgets = slices.DeleteFunc(w.Budgets, func(o policyv1.PodDisruptionBudget) bool { return o.Name == b.Name })
+	for _, b := range p.RemovePDBs {
+		w.PDBs = slices.DeleteFunc(w.PDBs, func(o policyv1.PodDisruptionBudget) bool { return o.Name == b.Name })
 	}
-	if p.Budget != nil {
-		w.Budgets = slices.DeleteFunc(w.Budgets, func(o policyv1.PodDisruptionBudget) bool { return o.Name == p.Budget.Name })
-		w.Budgets = append(w.Budgets, *p.Budget)
+	if p.PDB != nil {
+		w.PDBs = slices.DeleteFunc(w.PDBs, func(o policyv1.PodDisruptionBudget) bool { return o.Name == p.PDB.Name })
+		w.PDBs = append(w.PDBs, *p.PDB)
 	}
-	for _, c := range p.Claims {
-		w.Claims[slices.IndexFunc(w.Claims, func(o corev1.PersistentVolumeClaim) bool { return o.Name == c.Name })] = c
+	for _, c := range p.PVCs {
+		w.PVCs[slices.IndexFunc(w.PVCs, func(o corev1.PersistentVolumeClaim) bool { return o.Name == c.Name })] = c
 	}
 }
 
@@ -140,8 +140,8 @@ func (w *world) settle() *world {
 
 // nothing says whether a plan writes nothing but perhaps the set's status.
 func nothing(p Plan) bool {
-	return len(p.Revisions)+len(p.RevisionStatus)+len(p.Unused)+len(p.Claims) == 0 && p.IndexChanges.Empty() &&
-		len(p.Services)+len(p.RemoveServices)+len(p.RemoveBudgets) == 0 && p.Budget == nil && p.Scale.Empty()
+	return len(p.Revisions)+len(p.RevisionStatus)+len(p.Unused)+len(p.PVCs) == 0 && p.IndexChanges.Empty() &&
+		len(p.Services)+len(p.RemoveServices)+len(p.RemovePDBs) == 0 && p.PDB == nil && p.Scale.Empty()
 }
 
 func statefulPod(set string, index int32, revision string) v1alpha1.StatefulPod {

@@ -59,8 +59,8 @@ var needsNoAction = map[string]bool{
 	reasonOverrideRemoved: true, reasonNoPodNames: true,
 }
 
-// Holds reports whether a condition keeps its set from being Stable.
-func Holds(c *metav1.Condition) bool {
+// PreventsStable reports whether a condition keeps its set from being Stable.
+func PreventsStable(c *metav1.Condition) bool {
 	return !needsNoAction[c.Reason] || c.Reason == reasonPVCsGrowing
 }
 

@@ -78,18 +78,18 @@ func TestADeadlineIsSaidWhenItPassesAndCountsFromTheLastAttempt(t *testing.T) {
 	w := set("db", 3, "a").settle().down(noon.Add(-59*time.Second), func(*corev1.PodStatus) {})
 	p := Make(w.Input)
 	requireCondition(t, p.Status, v1alpha1.ConditionStalled, metav1.ConditionFalse, "")
-	require.Equal(t, noon.Add(time.Second), p.LookAgain)
-	w.Now = p.LookAgain
+	require.Equal(t, noon.Add(time.Second), p.RequeueAt)
+	w.Now = p.RequeueAt
 	p = Make(w.Input)
 	requireCondition(t, p.Status, v1alpha1.ConditionStalled, metav1.ConditionTrue, "db-1")
-	require.Equal(t, w.Now.Add(time.Minute), p.LookAgain, "its cause may change")
+	require.Equal(t, w.Now.Add(time.Minute), p.RequeueAt, "its cause may change")
 
 	// A new revision has its own time.
 	w.Operations = []v1alpha1.Operation{operation("db-0-dep-9", v1alpha1.Deployment, "db-1", v1alpha1.Verifying, "", "starting")}
 	w.Operations[0].CreationTimestamp = metav1.NewTime(w.Now)
 	p = Make(w.Input)
 	requireCondition(t, p.Status, v1alpha1.ConditionStalled, metav1.ConditionFalse, "")
-	require.Equal(t, w.Now.Add(time.Minute), p.LookAgain)
+	require.Equal(t, w.Now.Add(time.Minute), p.RequeueAt)
 }
 
 func TestAPolicyThatDefersForTooLongIsNamed(t *testing.T) {
@@ -107,7 +107,7 @@ func TestAPolicyThatDefersForTooLongIsNamed(t *testing.T) {
 
 	w.Operations = w.Operations[:1]
 	i.Since = &metav1.Time{Time: noon.Add(-time.Second)}
-	require.Equal(t, noon.Add(59*time.Second), Make(w.Input).LookAgain, "something moved a second ago")
+	require.Equal(t, noon.Add(59*time.Second), Make(w.Input).RequeueAt, "something moved a second ago")
 
 	i.Since = &metav1.Time{Time: noon.Add(-time.Hour)}
 	w.Set.Spec.Paused = v1alpha1.PausedAll

@@ -62,7 +62,7 @@ func countRevisionUses(in Input) map[string]int32 {
 	for u := range seen {
 		count[u.revision]++
 	}
-	for _, b := range in.Resting {
+	for _, b := range in.IdleBlocks {
 		for revision, n := range b.revisionUses {
 			count[revision] += n
 		}
@@ -149,7 +149,7 @@ func referencedRevisions(in Input) map[string]bool {
 			named[in.Operations[i].Spec.Target.Revision] = true
 		}
 	}
-	for _, b := range in.Resting {
+	for _, b := range in.IdleBlocks {
 		maps.Copy(named, b.references)
 	}
 	return named

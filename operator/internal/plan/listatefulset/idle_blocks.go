@@ -40,8 +40,8 @@ func Basis(in Input) string {
 	for i := range in.Revisions {
 		parts = append(parts, string(in.Revisions[i].UID))
 	}
-	for i := range in.Budgets {
-		parts = append(parts, fmt.Sprint(in.Budgets[i].UID, " ", in.Budgets[i].Generation))
+	for i := range in.PDBs {
+		parts = append(parts, fmt.Sprint(in.PDBs[i].UID, " ", in.PDBs[i].Generation))
 	}
 	slices.Sort(parts)
 	return strings.Join(parts, "\n")
@@ -50,7 +50,7 @@ func Basis(in Input) string {
 // Size returns the number of StatefulPods, including those of idle blocks.
 func (in Input) Size() int32 {
 	n := int32(len(in.StatefulPods))
-	for _, b := range in.Resting {
+	for _, b := range in.IdleBlocks {
 		n += b.pods
 	}
 	return n
@@ -58,12 +58,12 @@ func (in Input) Size() int32 {
 
 // isIdleBlock reports whether this reconcile skips the block with that number.
 func (in Input) isIdleBlock(number int32) bool {
-	return slices.ContainsFunc(in.Resting, func(b *Block) bool { return b.number == number })
+	return slices.ContainsFunc(in.IdleBlocks, func(b *Block) bool { return b.number == number })
 }
 
 // withoutIdleIndices removes the indices of the idle blocks from an ascending list. It modifies the list.
 func (in Input) withoutIdleIndices(indices []int32) []int32 {
-	for _, b := range in.Resting {
+	for _, b := range in.IdleBlocks {
 		for _, r := range b.wanted {
 			from, _ := slices.BinarySearch(indices, r.First)
 			to, _ := slices.BinarySearch(indices, r.Last+1)
@@ -76,15 +76,15 @@ func (in Input) withoutIdleIndices(indices []int32) []int32 {
 // planIdleBlocks returns the blocks that the next reconcile may skip. There are none while the PodIndexes or the PVCs are to change, or
 // objects may be adopted. There are none in a stopped set, whose members are known from its PVCs, or under an override, which may name any Operation.
 func planIdleBlocks(in Input, f facts, p Plan) map[string]*Block {
-	changes := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.Claims) > 0 || !p.Scale.Empty()
+	changes := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.PVCs) > 0 || !p.Scale.Empty()
 	found := len(in.Found.Indexes)+len(in.Found.StatefulPods) > 0
 	isSmall := int(in.Size()) <= in.WholeUpTo
 	hasOverride := in.Set.Annotations[v1alpha1.AnnotationBreakGlass] != ""
 	if isSmall || changes || found || len(stoppedIndices(in)) > 0 || hasOverride {
 		return nil
 	}
-	idle := make(map[string]*Block, len(in.Resting))
-	for _, b := range in.Resting {
+	idle := make(map[string]*Block, len(in.IdleBlocks))
+	for _, b := range in.IdleBlocks {
 		idle[b.name] = b
 	}
 	for number, part := range idleCandidates(in, f) {
@@ -99,7 +99,7 @@ func planIdleBlocks(in Input, f facts, p Plan) map[string]*Block {
 func idleCandidates(in Input, f facts) map[int32]*Input {
 	parts := map[int32]*Input{}
 	for number, x := range f.desired.blocks {
-		parts[number] = &Input{Set: in.Set, Indexes: []v1alpha1.PodIndex{*x}, Budgets: in.Budgets}
+		parts[number] = &Input{Set: in.Set, Indexes: []v1alpha1.PodIndex{*x}, PDBs: in.PDBs}
 	}
 	for i := range in.StatefulPods {
 		if p := &in.StatefulPods[i]; !isPlainlyAvailable(p, f) {
@@ -159,9 +159,9 @@ func summarizeBlock(number int32, part *Input, f facts) *Block {
 	for i := range part.StatefulPods {
 		b.running = appendUnique(b.running, part.StatefulPods[i].Status.PodRevision)
 	}
-	for i := range part.Budgets {
-		if workload.Selects(&part.Budgets[i], part.Pods...) {
-			b.selectedBy = append(b.selectedBy, part.Budgets[i].Name)
+	for i := range part.PDBs {
+		if workload.Selects(&part.PDBs[i], part.Pods...) {
+			b.selectedBy = append(b.selectedBy, part.PDBs[i].Name)
 		}
 	}
 	return b

@@ -38,7 +38,7 @@ func (l layout) wantsIndex(index int32) bool {
 }
 
 func toLayout(in Input, s desired) layout {
-	wanted, known := workload.Of(in.Set).Indices(in.Set, cmp.Or(s.indexLimit(in.Resting), stoppedIndexLimit(in.Set)))
+	wanted, known := workload.Of(in.Set).Indices(in.Set, cmp.Or(s.indexLimit(in.IdleBlocks), stoppedIndexLimit(in.Set)))
 	if !known {
 		wanted = s.knownIndices(layout{}) // so that none is scaled in
 	}
@@ -62,7 +62,7 @@ func anchorBlock(in Input, s desired, l layout) (block int32, found bool) {
 		return 0, false
 	}
 	highest := l.wanted[len(l.wanted)-1]
-	found = s.stored[highest].Presence != v1alpha1.Present && highest < s.indexLimit(in.Resting)
+	found = s.stored[highest].Presence != v1alpha1.Present && highest < s.indexLimit(in.IdleBlocks)
 	return highest / v1alpha1.BlockSize, found
 }
 

@@ -30,9 +30,9 @@ func readOverride(set *v1alpha1.LiStatefulSet, operations []v1alpha1.Operation, 
 		o.unreadable = cmp.Or(o.unreadable, override.TooLong(o.given, now))
 		return o
 	}
-	o.unreadable = override.Missing(o.given, operations)
+	o.unreadable = override.CheckForcedOperation(o.given, operations)
 	o.inForce = o.unreadable == nil
-	o.idleChecks = override.Idle(o.given, operations)
+	o.idleChecks = override.DescribeUnusedChecks(o.given, operations)
 	return o
 }
 

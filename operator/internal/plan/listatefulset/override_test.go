@@ -27,9 +27,9 @@ func TestAnOverrideIsShownUntilItRunsOut(t *testing.T) {
 		"ann skips quorum for 0-1 until 2026-01-05 13:00:00 UTC: two members are lost")
 	require.Equal(t, "ann", w.Set.Status.Override.By)
 	p := Make(w.Input)
-	require.Equal(t, noon.Add(time.Hour), p.LookAgain)
+	require.Equal(t, noon.Add(time.Hour), p.RequeueAt)
 
-	w.Now = p.LookAgain
+	w.Now = p.RequeueAt
 	w.store(Make(w.Input))
 	requireCondition(t, w.Set.Status, v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, "the override of ann expired at 2026-01-05 13:00:00 UTC")
 	require.Nil(t, w.Set.Status.Override)

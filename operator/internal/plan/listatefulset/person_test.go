@@ -58,9 +58,9 @@ var people = map[string]struct {
 	reasonSecondPDB: {func(w *world) {
 		all := policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: "all"}}
 		all.Spec.Selector = &metav1.LabelSelector{}
-		w.Budgets = append(w.Budgets, all)
+		w.PDBs = append(w.PDBs, all)
 	}, stateWaiting, "Delete it, or write spec.eviction.pdb: None"},
-	reasonPDBTaken:           {func(w *world) { w.Budgets[0].OwnerReferences, w.Budgets[0].Labels = nil, nil }, stateWaiting, "rename or delete it"},
+	reasonPDBTaken:           {func(w *world) { w.PDBs[0].OwnerReferences, w.PDBs[0].Labels = nil, nil }, stateWaiting, "rename or delete it"},
 	reasonOverrideUnreadable: {func(w *world) { w.Set.Annotations = map[string]string{v1alpha1.AnnotationBreakGlass: "{"} }, stateWaiting, "break-glass"},
 }
 

@@ -26,19 +26,19 @@ type Input struct {
 	Siblings []v1alpha1.LiStatefulSet
 	// Services that carry the set's label, and those of somebody else that have a name it needs.
 	Services []corev1.Service
-	// Budgets are the PodDisruptionBudgets of the namespace, without those of other sets.
-	Budgets []policyv1.PodDisruptionBudget
-	// Claims are the PVCs that carry the set's label.
-	Claims []corev1.PersistentVolumeClaim
+	// PDBs are the PodDisruptionBudgets of the namespace, without those of other sets.
+	PDBs []policyv1.PodDisruptionBudget
+	// PVCs are the PVCs that carry the set's label.
+	PVCs []corev1.PersistentVolumeClaim
 	// Marked has the UIDs of the PVCs that this process has already protected from pruning. The planner only reads it.
 	Marked map[types.UID]bool
 	// Pods of the set. They may be stale: they feed the status, and no Pod is removed on their account.
 	Pods []corev1.Pod
 	// Nodes are those of the pods that are down. They feed the status.
 	Nodes map[string]cause.Node
-	// Resting are the idle blocks of an earlier plan with the same Basis. Their objects are missing from the lists above.
+	// IdleBlocks are the idle blocks of an earlier plan with the same Basis. Their objects are missing from the lists above.
 	// With idle blocks, only the statuses of the plan may be written.
-	Resting []*Block
+	IdleBlocks []*Block
 	// WholeUpTo is the Size up to which no block becomes idle.
 	WholeUpTo int
 	// Refused is the API server's last refusal of a write. Taken says which needed name another object has. Both may be empty.
@@ -57,12 +57,12 @@ type Plan struct {
 	IndexChanges IndexChanges
 	// Services and PDB are the objects to apply. Those that are up to date, or belong to somebody else, are left out.
 	Services []corev1.Service
-	Budget   *policyv1.PodDisruptionBudget
+	PDB      *policyv1.PodDisruptionBudget
 	// RemoveServices and RemovePDBs belong to the set, and are no longer wanted.
 	RemoveServices []corev1.Service
-	RemoveBudgets  []policyv1.PodDisruptionBudget
-	// Claims are the PVCs whose owners, labels or annotations change, with those changes.
-	Claims []corev1.PersistentVolumeClaim
+	RemovePDBs     []policyv1.PodDisruptionBudget
+	// PVCs are the PVCs whose owners, labels or annotations change, with those changes.
+	PVCs []corev1.PersistentVolumeClaim
 	// Scale is what a PodDisruptionBudget of the user needs to count the pods.
 	Scale Scale
 	// RevisionStatus has the Revisions whose status changes.
@@ -72,12 +72,12 @@ type Plan struct {
 	// Status of the set, and whether it has to be written now. Otherwise at most once a second.
 	Status       v1alpha1.LiStatefulSetStatus
 	StatusUrgent bool
-	// StatusFleeting: another controller's next write will outdate the status, so it is written only if it lasts.
-	StatusFleeting bool
-	// LookAgain is when the next deadline passes; zero if there is none.
-	LookAgain time.Time
-	// Resting are the blocks, by name, that the next reconcile may skip unless they change.
-	Resting map[string]*Block
+	// StatusTransient: another controller's next write will outdate the status, so it is written only if it lasts.
+	StatusTransient bool
+	// RequeueAt is when the next deadline passes; zero if there is none.
+	RequeueAt time.Time
+	// IdleBlocks are the blocks, by name, that the next reconcile may skip unless they change.
+	IdleBlocks map[string]*Block
 }
 
 // Make returns the writes for a set. An invalid template leaves the PodIndexes as they are.
@@ -101,21 +101,21 @@ func Make(in Input) Plan {
 	pdbs := planPDB(in)
 	if workload.Of(in.Set).Creates() {
 		services = toServices(in, r)
-		p.Claims = planPVCChanges(in)
+		p.PVCs = planPVCChanges(in)
 		p.Scale = toScale(in, s, l)
 	}
 	p.Services = services.apply
 	p.RemoveServices = services.remove
-	p.Budget = pdbs.apply
-	p.RemoveBudgets = pdbs.remove
+	p.PDB = pdbs.apply
+	p.RemovePDBs = pdbs.remove
 	p.RevisionStatus = toRevisionStatus(in, r)
 	p.Unused = expiredRevisions(in, r)
 	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: pdbs.guard, notAdopted: unfit}
-	p.Status, p.LookAgain = toStatus(in, f)
-	p.LookAgain = earlierDeadline(p.LookAgain, earlierDeadline(l.remounts.next, p.Scale.next))
-	p.Resting = planIdleBlocks(in, f, p)
+	p.Status, p.RequeueAt = toStatus(in, f)
+	p.RequeueAt = earlierDeadline(p.RequeueAt, earlierDeadline(l.remounts.next, p.Scale.next))
+	p.IdleBlocks = planIdleBlocks(in, f, p)
 	p.StatusUrgent = isUrgentChange(in.Set.Status, p.Status)
-	p.StatusFleeting = isTransientStatus(in, p.Status)
+	p.StatusTransient = isTransientStatus(in, p.Status)
 	return p
 }
 

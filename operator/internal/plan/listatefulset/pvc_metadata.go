@@ -28,7 +28,7 @@ func pvcTemplates(in Input) map[string]pvcTemplate {
 	}
 	all := map[string]pvcTemplate{}
 	for i := range in.StatefulPods {
-		for n, name := range statefulpod.ClaimNames(&in.StatefulPods[i]) {
+		for n, name := range statefulpod.PVCNames(&in.StatefulPods[i]) {
 			t := &in.StatefulPods[i].Spec.Claims[n]
 			all[name] = pvcTemplate{original: pvcMetadata{t.Labels, t.Annotations}, current: now[t.Name]}
 		}
@@ -53,8 +53,8 @@ func syncPVCMetadata(c *corev1.PersistentVolumeClaim, t pvcTemplate) bool {
 	next.Labels = replaceEntries(c.Labels, before.Labels, t.current.Labels)
 	next.Annotations = replaceEntries(c.Annotations, before.Annotations, t.current.Annotations)
 	// The marks against pruning extend annotations that the template may have too.
-	statefulpod.Keep(have)
-	statefulpod.Keep(next)
+	statefulpod.ProtectFromPruning(have)
+	statefulpod.ProtectFromPruning(next)
 	if !noted && maps.Equal(have.Labels, next.Labels) && maps.Equal(have.Annotations, next.Annotations) {
 		return false
 	}

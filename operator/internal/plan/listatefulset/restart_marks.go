@@ -44,7 +44,7 @@ func (a *archive) includeRestartMarked(r revision) revision {
 	for i := range a.in.StatefulPods {
 		used[a.in.StatefulPods[i].Spec.Revision] = true
 	}
-	for _, b := range a.in.Resting {
+	for _, b := range a.in.IdleBlocks {
 		for name := range b.revisionUses {
 			used[name] = true
 		}

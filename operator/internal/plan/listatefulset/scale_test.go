@@ -18,7 +18,7 @@ func TestScale(t *testing.T) {
 		w := set("db", 3, "app:1").settle()
 		spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": app}}
 		// A PDB that fails to sync keeps the number that it had under the StatefulSet.
-		w.Budgets = append(w.Budgets, policyv1.PodDisruptionBudget{Spec: spec, Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 3}})
+		w.PDBs = append(w.PDBs, policyv1.PodDisruptionBudget{Spec: spec, Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 3}})
 		return Make(w.Input).Scale
 	}
 	t.Run("a PDB with an outdated status is counted again", func(t *testing.T) {
@@ -31,12 +31,12 @@ func TestScale(t *testing.T) {
 	t.Run("a PDB that does not count a new set is reminded for two minutes", func(t *testing.T) {
 		w := set("db", 3, "app:1").settle()
 		w.StatefulPods[0].CreationTimestamp, w.StatefulPods[0].Spec.Replicas = metav1.NewTime(noon), 3
-		w.Budgets = append(w.Budgets, policyv1.PodDisruptionBudget{Spec: policyv1.PodDisruptionBudgetSpec{MaxUnavailable: &one, Selector: &metav1.LabelSelector{}}})
-		for p := Make(w.Input); !p.LookAgain.IsZero(); p = Make(w.Input) {
+		w.PDBs = append(w.PDBs, policyv1.PodDisruptionBudget{Spec: policyv1.PodDisruptionBudgetSpec{MaxUnavailable: &one, Selector: &metav1.LabelSelector{}}})
+		for p := Make(w.Input); !p.RequeueAt.IsZero(); p = Make(w.Input) {
 			require.NotNil(t, p.Scale.Pod)
 			w.Pods[0].Annotations = map[string]string{v1alpha1.AnnotationReplicas: p.Scale.Mark}
 			require.True(t, Make(w.Input).Scale.Empty())
-			w.Now = p.LookAgain
+			w.Now = p.RequeueAt
 		}
 		require.Equal(t, noon.Add(2*time.Minute), w.Now)
 	})

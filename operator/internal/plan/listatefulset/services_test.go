@@ -106,15 +106,15 @@ func TestAClientServiceWithoutPortsSaysSo(t *testing.T) {
 
 func TestThePodDisruptionBudgetAllowsNothingOrGoesWhenAskedTo(t *testing.T) {
 	w := set("db", 3, "a").edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBDenyAll} }).settle()
-	require.Len(t, w.Budgets, 1)
-	require.Equal(t, "db-eviction-guard", w.Budgets[0].Name)
-	require.Equal(t, int32(math.MaxInt32), w.Budgets[0].Spec.MinAvailable.IntVal)
+	require.Len(t, w.PDBs, 1)
+	require.Equal(t, "db-eviction-guard", w.PDBs[0].Name)
+	require.Equal(t, int32(math.MaxInt32), w.PDBs[0].Spec.MinAvailable.IntVal)
 	requireCondition(t, w.Set.Status, v1alpha1.ConditionEvictionGuarded, metav1.ConditionTrue, "")
-	w.Budgets[0].Spec.MinAvailable = ptr.To(intstr.FromInt32(1))
-	require.NotNil(t, Make(w.Input).Budget, "somebody changed it")
+	w.PDBs[0].Spec.MinAvailable = ptr.To(intstr.FromInt32(1))
+	require.NotNil(t, Make(w.Input).PDB, "somebody changed it")
 
 	w.edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone} }).settle()
-	require.Empty(t, w.Budgets)
+	require.Empty(t, w.PDBs)
 	requireCondition(t, w.Set.Status, v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, "spec.eviction.pdb is None")
 }
 
@@ -139,23 +139,23 @@ func TestABudgetOfSomebodyElseIsToldOfAndNeverTouched(t *testing.T) {
 		}
 	}
 	w := set("db", 3, "a").settle()
-	w.Budgets = append(w.Budgets, theirs("other", "web"))
+	w.PDBs = append(w.PDBs, theirs("other", "web"))
 	requireCondition(t, Make(w.Input).Status, v1alpha1.ConditionEvictionGuarded, metav1.ConditionTrue, "")
-	w.Budgets = append(w.Budgets, theirs("helm", "db"))
+	w.PDBs = append(w.PDBs, theirs("helm", "db"))
 	p := Make(w.Input)
 	requireCondition(t, p.Status, v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, "PodDisruptionBudget helm selects pods of this set too")
-	require.Empty(t, p.RemoveBudgets)
+	require.Empty(t, p.RemovePDBs)
 
-	w.Budgets = []policyv1.PodDisruptionBudget{theirs("db-eviction-guard", "web")}
+	w.PDBs = []policyv1.PodDisruptionBudget{theirs("db-eviction-guard", "web")}
 	p = Make(w.Input)
-	require.Nil(t, p.Budget)
+	require.Nil(t, p.PDB)
 	requireCondition(t, p.Status, v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, "exists and is not this set's")
 }
 
 // claim is one that has the marks which keep it from being pruned.
 func claim(name string, age time.Duration) corev1.PersistentVolumeClaim {
 	c := corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: metav1.NewTime(noon.Add(-age))}}
-	statefulpod.Keep(&c)
+	statefulpod.ProtectFromPruning(&c)
 	return c
 }
 
@@ -169,62 +169,62 @@ func TestClaimsAreOwnedWhileTheyAreToGoWithTheSet(t *testing.T) {
 	w := set("db", 2, "a").settle()
 	w.Set.CreationTimestamp = metav1.NewTime(noon.Add(-time.Hour))
 	w.StatefulPods[0].Spec.Claims = []v1alpha1.VolumeClaimTemplate{volume("data", "1Gi")}
-	w.Claims = []corev1.PersistentVolumeClaim{
+	w.PVCs = []corev1.PersistentVolumeClaim{
 		claim("data-db-0", 2*time.Hour),   // a predecessor's, used again
 		claim("data-db-1", time.Minute),   // of a StatefulPod that is gone
 		claim("data-db-7", 2*time.Hour),   // a predecessor's
 		claim("data-db-8", time.Second*1), // being deleted
 	}
-	w.Claims[3].DeletionTimestamp = &metav1.Time{Time: noon}
+	w.PVCs[3].DeletionTimestamp = &metav1.Time{Time: noon}
 	w.edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{volume("data", "1Gi")}
 	})
 	for _, copied := range []string{"data-db-0-saved", "saved-data-db-0", "data-db-0-i", "data-db-", "db-0", "data-db-x"} { // labels and all
-		w.Claims = append(w.Claims, claim(copied, time.Minute))
+		w.PVCs = append(w.PVCs, claim(copied, time.Minute))
 	}
-	w.Claims[0].OwnerReferences = []metav1.OwnerReference{{UID: "somebody"}}
-	require.Empty(t, Make(w.Input).Claims, "the default is to keep them")
+	w.PVCs[0].OwnerReferences = []metav1.OwnerReference{{UID: "somebody"}}
+	require.Empty(t, Make(w.Input).PVCs, "the default is to keep them")
 
 	retention := func(p v1alpha1.RetentionPolicy) Plan {
 		return Make(w.edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Retention = &v1alpha1.Retention{WhenDeleted: p} }).Input)
 	}
 	p := retention(v1alpha1.RetentionDelete)
-	require.Len(t, p.Claims, 2)
-	require.Equal(t, []metav1.OwnerReference{{UID: "somebody"}, {APIVersion: "assent.dev/v1alpha1", Kind: "LiStatefulSet", Name: "db", UID: "uid-set"}}, p.Claims[0].OwnerReferences)
-	require.Equal(t, "data-db-1", p.Claims[1].Name)
-	require.Empty(t, Make(w.store(p).Input).Claims)
+	require.Len(t, p.PVCs, 2)
+	require.Equal(t, []metav1.OwnerReference{{UID: "somebody"}, {APIVersion: "assent.dev/v1alpha1", Kind: "LiStatefulSet", Name: "db", UID: "uid-set"}}, p.PVCs[0].OwnerReferences)
+	require.Equal(t, "data-db-1", p.PVCs[1].Name)
+	require.Empty(t, Make(w.store(p).Input).PVCs)
 
-	before := w.Claims[0].OwnerReferences
-	w.Claims[0].OwnerReferences = []metav1.OwnerReference{{Kind: "LiStatefulSet", Name: "db", UID: "before"}}
-	require.Empty(t, Make(w.Input).Claims, "it is about to be deleted with the set that was here before")
-	w.Claims[0].OwnerReferences = before
+	before := w.PVCs[0].OwnerReferences
+	w.PVCs[0].OwnerReferences = []metav1.OwnerReference{{Kind: "LiStatefulSet", Name: "db", UID: "before"}}
+	require.Empty(t, Make(w.Input).PVCs, "it is about to be deleted with the set that was here before")
+	w.PVCs[0].OwnerReferences = before
 
 	w.StatefulPods = nil
-	require.Empty(t, Make(w.Input).Claims, "scaled in or not, they go with the set")
+	require.Empty(t, Make(w.Input).PVCs, "scaled in or not, they go with the set")
 
 	p = retention(v1alpha1.RetentionRetain)
-	require.Len(t, p.Claims, 2)
-	require.Equal(t, []metav1.OwnerReference{{UID: "somebody"}}, p.Claims[0].OwnerReferences)
-	require.Empty(t, p.Claims[1].OwnerReferences)
+	require.Len(t, p.PVCs, 2)
+	require.Equal(t, []metav1.OwnerReference{{UID: "somebody"}}, p.PVCs[0].OwnerReferences)
+	require.Empty(t, p.PVCs[1].OwnerReferences)
 }
 
 func TestClaimsOfEarlierVersionsAreMarkedOnceSoThatNobodyPrunesThem(t *testing.T) {
 	w := set("db", 1, "a").settle()
 	w.Set.Spec.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{volume("data", "1Gi")}
-	w.Claims = []corev1.PersistentVolumeClaim{claim("data-db-0", time.Hour), claim("data-db-7", time.Hour), claim("data-db-0-saved", time.Hour)}
-	for i := range w.Claims {
-		w.Claims[i].Annotations = map[string]string{"argocd.argoproj.io/sync-options": "Prune=confirm"}
+	w.PVCs = []corev1.PersistentVolumeClaim{claim("data-db-0", time.Hour), claim("data-db-7", time.Hour), claim("data-db-0-saved", time.Hour)}
+	for i := range w.PVCs {
+		w.PVCs[i].Annotations = map[string]string{"argocd.argoproj.io/sync-options": "Prune=confirm"}
 	}
 	p := Make(w.Input)
-	require.Len(t, p.Claims, 2, "one that outlived its pod too, and no copy that somebody has made")
+	require.Len(t, p.PVCs, 2, "one that outlived its pod too, and no copy that somebody has made")
 	require.Equal(t, map[string]string{
 		"argocd.argoproj.io/sync-options": "Prune=confirm,Delete=false", "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
 		"kustomize.toolkit.fluxcd.io/prune": "disabled",
-	}, p.Claims[0].Annotations)
-	require.Empty(t, Make((&world{w.Input}).store(p).Input).Claims)
+	}, p.PVCs[0].Annotations)
+	require.Empty(t, Make((&world{w.Input}).store(p).Input).PVCs)
 
-	w.Claims[0].Annotations, w.Marked = nil, map[types.UID]bool{"data-db-0": true}
-	require.Empty(t, Make(w.Input).Claims, "who takes them off again is not fought")
+	w.PVCs[0].Annotations, w.Marked = nil, map[types.UID]bool{"data-db-0": true}
+	require.Empty(t, Make(w.Input).PVCs, "who takes them off again is not fought")
 }
 
 func TestClaimsThatAreBehindAreNamed(t *testing.T) {

@@ -31,7 +31,7 @@ func TestTheBudgetAsksForAllPodsButOne(t *testing.T) {
 		"two have gone":     {set("db", 5, "a").settle().replicas(3).settle(), 2},
 		"a swap's new side": {swapping, 3},
 	} {
-		require.Equal(t, c.want, c.store(Make(c.Input)).Budgets[0].Spec.MinAvailable.IntVal, name)
+		require.Equal(t, c.want, c.store(Make(c.Input)).PDBs[0].Spec.MinAvailable.IntVal, name)
 	}
 }
 

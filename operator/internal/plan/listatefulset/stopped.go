@@ -18,8 +18,8 @@ func stoppedIndices(in Input) map[int32]bool {
 	if isRunning || !in.Set.ReusesClaims() {
 		return waiting
 	}
-	for i := range in.Claims {
-		c := &in.Claims[i]
+	for i := range in.PVCs {
+		c := &in.PVCs[i]
 		if index, _, ok := v1alpha1.IdentityOf(c.Labels); ok && c.DeletionTimestamp.IsZero() && isPVCNameOfSet(in.Set, c.Name) {
 			waiting[index] = true
 		}

@@ -18,7 +18,7 @@ func (w *world) withClaims() *world {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
 	})
 	for i := range Replicas(w.Set) {
-		w.Claims = append(w.Claims, corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{
+		w.PVCs = append(w.PVCs, corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{
 			Name: v1alpha1.ClaimName("data", v1alpha1.PodName(w.Set.Name, i, 0)),
 			Labels: map[string]string{
 				v1alpha1.LabelSet: w.Set.Name, v1alpha1.LabelIndex: strconv.Itoa(int(i)), v1alpha1.LabelIncarnation: "0",
@@ -39,8 +39,8 @@ func TestASetThatIsScaledTo0ComesBackAsItWasWhileItsClaimsAreThere(t *testing.T)
 	require.Equal(t, "0-2", ever(func(*world) {}), "the same members")
 	require.Equal(t, "0-2", ever(func(w *world) { w.replicas(1) }), "also after a start with too few to serve")
 	require.Equal(t, "0", ever(func(w *world) { w.replicas(1).settle() }), "one that serves has gone on without the others")
-	require.Equal(t, "0-1", ever(func(w *world) { w.Claims = w.Claims[:2] }), "who has lost its data begins anew")
-	require.Empty(t, ever(func(w *world) { w.Claims = nil }), "so does a set whose data was deleted")
+	require.Equal(t, "0-1", ever(func(w *world) { w.PVCs = w.PVCs[:2] }), "who has lost its data begins anew")
+	require.Empty(t, ever(func(w *world) { w.PVCs = nil }), "so does a set whose data was deleted")
 	require.Empty(t, ever(func(w *world) { w.Set.Spec.Retention = &v1alpha1.Retention{Reuse: ptr.To(false)} }), "and one that does not want it")
 }
 

@@ -249,7 +249,7 @@ func (v *view) describeUnavailablePods() string {
 		p := v.facts.desired.statefulPods[i]
 		switch {
 		case p == nil && !workload.Of(v.in.Set).Creates():
-			lines = append(lines, fmt.Sprintf("pod %d: %s has not created it yet", i, workload.FactsOf(v.in.Set).Maker))
+			lines = append(lines, fmt.Sprintf("pod %d: %s has not created it yet", i, workload.FactsOf(v.in.Set).Creator))
 		case p == nil:
 		case !countsAsAvailable(p):
 			lines = append(lines, p.Name+": "+cmp.Or(p.Status.Message, "not available"))

@@ -149,7 +149,7 @@ func adoptionObstacle(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.Statef
 	if p.Spec.State != v1alpha1.Running || !kind.Creates() {
 		return ""
 	}
-	for _, name := range statefulpod.ClaimNames(p) {
+	for _, name := range statefulpod.PVCNames(p) {
 		if why := describeUnusablePVC(in, p, name); why != "" {
 			return fmt.Sprintf("%s; restore that PVC as it was, or let the pod begin with an empty volume: kubectl delete statefulpod %s", why, p.Name)
 		}
@@ -159,14 +159,14 @@ func adoptionObstacle(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.Statef
 
 // describeUnusablePVC returns why the pod cannot use the named PVC, or "" if it can.
 func describeUnusablePVC(in Input, p *v1alpha1.StatefulPod, name string) string {
-	for i := range in.Claims {
-		c := &in.Claims[i]
+	for i := range in.PVCs {
+		c := &in.PVCs[i]
 		if c.Name != name {
 			continue
 		}
 		index, _, ok := v1alpha1.IdentityOf(c.Labels)
 		switch {
-		case c.DeletionTimestamp != nil, statefulpod.LeftToCollector(c, in.Set.UID):
+		case c.DeletionTimestamp != nil, statefulpod.OwnedByEarlierSet(c, in.Set.UID):
 			return fmt.Sprintf("its PVC %s is being deleted", name)
 		case !ok || index != p.Spec.Index:
 			return fmt.Sprintf("its PVC %s has the labels of another pod", name)

@@ -26,8 +26,8 @@ type pdbChanges struct {
 	guard  metav1.Condition
 }
 
-// BudgetName returns the name of the set's PodDisruptionBudget.
-func BudgetName(set *v1alpha1.LiStatefulSet) string { return set.Name + "-eviction-guard" }
+// PDBName returns the name of the set's PodDisruptionBudget.
+func PDBName(set *v1alpha1.LiStatefulSet) string { return set.Name + "-eviction-guard" }
 
 // planPDB plans the set's PodDisruptionBudget. Node autoscalers plan with it, and it decides evictions that neither the webhook
 // answers nor an admission policy refuses. PDBs of others are never changed; the condition reports one that selects the set's pods.
@@ -36,8 +36,8 @@ func planPDB(in Input) pdbChanges {
 	adaptPDBForStandIn(in, want)
 	var mine *policyv1.PodDisruptionBudget
 	var others []string
-	for i := range in.Budgets {
-		b := &in.Budgets[i]
+	for i := range in.PDBs {
+		b := &in.PDBs[i]
 		switch {
 		case b.Name == want.Name && belongsToSet(in.Set, b), metav1.IsControlledBy(b, in.Set):
 			mine = b
@@ -51,7 +51,7 @@ func planPDB(in Input) pdbChanges {
 	if !workload.Of(in.Set).Creates() && (len(others) > 0 || tooEarlyToCreate) {
 		return deferToWorkloadPDB(mine, others)
 	}
-	taken := slices.ContainsFunc(in.Budgets, func(b policyv1.PodDisruptionBudget) bool {
+	taken := slices.ContainsFunc(in.PDBs, func(b policyv1.PodDisruptionBudget) bool {
 		return b.Name == want.Name && !belongsToSet(in.Set, &b)
 	})
 	out := pdbChanges{}
@@ -79,7 +79,7 @@ func selectsPodsOfSet(in Input, pdb *policyv1.PodDisruptionBudget) bool {
 	if workload.Selects(pdb, in.Pods...) {
 		return true
 	}
-	return slices.ContainsFunc(in.Resting, func(b *Block) bool { return slices.Contains(b.selectedBy, pdb.Name) })
+	return slices.ContainsFunc(in.IdleBlocks, func(b *Block) bool { return slices.Contains(b.selectedBy, pdb.Name) })
 }
 
 // evictionGuardedCondition returns the condition EvictionGuarded. taken is true if another object has the name of the set's PDB,
@@ -127,7 +127,7 @@ func minAvailable(in Input) int32 {
 func newPDB(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptionBudget {
 	// A Pod that another controller creates while the operator is down lacks our label.
 	selector := cmp.Or(workload.FactsOf(set).Selector, &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelSet: set.Name}})
-	return &policyv1.PodDisruptionBudget{ObjectMeta: ownMeta(set, BudgetName(set)), Spec: policyv1.PodDisruptionBudgetSpec{
+	return &policyv1.PodDisruptionBudget{ObjectMeta: ownMeta(set, PDBName(set)), Spec: policyv1.PodDisruptionBudgetSpec{
 		MinAvailable: new(intstr.FromInt32(available)),
 		Selector:     selector,
 	}}
@@ -141,7 +141,7 @@ func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 		return
 	}
 	facts := workload.FactsOf(in.Set)
-	b.Labels[v1alpha1.LabelGuard] = string(facts.Hold)
+	b.Labels[v1alpha1.LabelGuard] = string(facts.GuardLabel)
 	ofStatefulSet := facts.Selector != nil
 	if ofStatefulSet && pdbMode(in.Set) == v1alpha1.PDBManaged && in.Size() <= Replicas(in.Set) {
 		b.Spec.MinAvailable = nil

@@ -38,7 +38,7 @@ func readDesired(in Input) desired {
 	s := desired{
 		blocks:       make(map[int32]*v1alpha1.PodIndex, len(in.Indexes)),
 		stored:       make(map[int32]v1alpha1.StagedIndex, v1alpha1.BlockSize*len(in.Indexes)),
-		statefulPods: statefulpod.Newest(in.StatefulPods),
+		statefulPods: statefulpod.NewestByIndex(in.StatefulPods),
 		leaves:       map[int32]bool{},
 		restored:     restoredRestarts(in.Pods),
 	}

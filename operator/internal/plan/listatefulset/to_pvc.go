@@ -21,8 +21,8 @@ func planPVCChanges(in Input) []corev1.PersistentVolumeClaim {
 	used := usedPVCNames(in.StatefulPods)
 	templates := pvcTemplates(in)
 	var changed []corev1.PersistentVolumeClaim
-	for i := range in.Claims {
-		c := &in.Claims[i]
+	for i := range in.PVCs {
+		c := &in.PVCs[i]
 		if !c.DeletionTimestamp.IsZero() {
 			continue
 		}
@@ -34,7 +34,7 @@ func planPVCChanges(in Input) []corev1.PersistentVolumeClaim {
 			changes = changes || metadataChanged
 		}
 		if !in.Marked[c.UID] && (used[c.Name] || isPVCNameOfSet(in.Set, c.Name)) {
-			protectionAdded := statefulpod.Keep(&next)
+			protectionAdded := statefulpod.ProtectFromPruning(&next)
 			changes = changes || protectionAdded
 		}
 		if changes {
@@ -69,7 +69,7 @@ func syncPVCOwner(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, 
 // during the set's life. A PVC that an earlier set of the same name owns never belongs.
 func pvcBelongsToSet(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, used map[string]bool) bool {
 	made := c.CreationTimestamp.After(set.CreationTimestamp.Time) && isPVCNameOfSet(set, c.Name)
-	return (used[c.Name] || made) && !statefulpod.LeftToCollector(c, set.UID)
+	return (used[c.Name] || made) && !statefulpod.OwnedByEarlierSet(c, set.UID)
 }
 
 // podNameSuffix matches what follows the set's name in a pod's name: an index, and perhaps a replacement number.
@@ -88,7 +88,7 @@ func isPVCNameOfSet(set *v1alpha1.LiStatefulSet, pvcName string) bool {
 func usedPVCNames(statefulPods []v1alpha1.StatefulPod) map[string]bool {
 	used := map[string]bool{}
 	for i := range statefulPods {
-		for _, name := range statefulpod.ClaimNames(&statefulPods[i]) {
+		for _, name := range statefulpod.PVCNames(&statefulPods[i]) {
 			used[name] = true
 		}
 	}
@@ -103,9 +103,9 @@ func pvcsAsWantedCondition(in Input) metav1.Condition {
 	}
 	var terminating, lines []string
 	for i := range in.StatefulPods {
-		if why := statefulpod.TerminatingClaims(&in.StatefulPods[i]); why != "" {
+		if why := statefulpod.TerminatingPVCs(&in.StatefulPods[i]); why != "" {
 			if in.StatefulPods[i].Status.Available {
-				why += "; " + waitreason.ClaimDeletedAdvice
+				why += "; " + waitreason.PVCDeletedAdvice
 			}
 			terminating = append(terminating, in.StatefulPods[i].Name+": "+why)
 		} else if line := describePVCLag(&in.StatefulPods[i], wanted); line != "" {

@@ -32,8 +32,8 @@ type remounts struct {
 func toRemounts(in Input, s desired) remounts {
 	out := remounts{sizes: map[int32]string{}}
 	growing := map[string]*corev1.PersistentVolumeClaim{}
-	for i := range in.Claims {
-		c := &in.Claims[i]
+	for i := range in.PVCs {
+		c := &in.PVCs[i]
 		if has, bound := c.Status.Capacity[corev1.ResourceStorage]; bound && has.Cmp(*c.Spec.Resources.Requests.Storage()) < 0 {
 			growing[c.Name] = c
 		}
@@ -60,7 +60,7 @@ func toRemounts(in Input, s desired) remounts {
 
 // waitsForMount reports whether all growing PVCs of a pod wait only for their node, and since when. One restart then resizes them all.
 func waitsForMount(p *v1alpha1.StatefulPod, growing map[string]*corev1.PersistentVolumeClaim) (since time.Time, waits bool) {
-	for i, name := range statefulpod.ClaimNames(p) {
+	for i, name := range statefulpod.PVCNames(p) {
 		c := growing[name]
 		if c == nil {
 			continue

@@ -107,7 +107,7 @@ func newArchive(in Input, s desired) *archive {
 	for _, e := range s.stored {
 		a.desired[e.Revision] = true
 	}
-	for _, b := range in.Resting {
+	for _, b := range in.IdleBlocks {
 		for _, name := range b.desired {
 			a.desired[name] = true
 		}

@@ -45,8 +45,8 @@ func toScale(in Input, s desired, l layout) Scale {
 	replicas := Replicas(in.Set)
 	needed := false
 	behind := false
-	for i := range in.Budgets {
-		b := &in.Budgets[i]
+	for i := range in.PDBs {
+		b := &in.PDBs[i]
 		if !needsScale(b) || !selectsPodsOfSet(in, b) {
 			continue
 		}
@@ -107,7 +107,7 @@ func needsScale(b *policyv1.PodDisruptionBudget) bool {
 // firstStatefulPod returns the StatefulPod of the lowest wanted index. It returns nil if there is none, or if its block is idle.
 func firstStatefulPod(in Input, s desired, l layout) *v1alpha1.StatefulPod {
 	hasLowerIndex := func(b *Block) bool { return len(b.wanted) > 0 && b.wanted[0].First < l.wanted[0] }
-	if len(l.wanted) == 0 || slices.ContainsFunc(in.Resting, hasLowerIndex) {
+	if len(l.wanted) == 0 || slices.ContainsFunc(in.IdleBlocks, hasLowerIndex) {
 		return nil
 	}
 	return s.statefulPods[l.wanted[0]]

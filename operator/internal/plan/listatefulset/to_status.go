@@ -132,7 +132,7 @@ func newView(in Input, f facts) *view {
 		}
 	}
 	v.pending = len(f.revisions.create) > 0 || !f.indexChanges.Empty() || v.hasUnreservedWork()
-	for _, b := range in.Resting {
+	for _, b := range in.IdleBlocks {
 		v.exist = v.exist + b.pods
 		v.available = v.available + b.pods
 		v.ready = v.ready + b.ready
@@ -237,7 +237,7 @@ func (v *view) canariesDone(old *metav1.Time) *metav1.Time {
 // countsAsAvailable reports whether the pod is available and has no open grant that disrupts it. Under such a grant its status may be
 // some seconds old.
 func countsAsAvailable(p *v1alpha1.StatefulPod) bool {
-	leaving := statefulpod.Open(p) && p.Spec.Grant.Stage != v1alpha1.StageAdd
+	leaving := statefulpod.HasOpenGrant(p) && p.Spec.Grant.Stage != v1alpha1.StageAdd
 	return p.Status.Available && !leaving
 }
 
@@ -272,7 +272,7 @@ func (v *view) currentRevision() string {
 	for i := range v.in.StatefulPods {
 		running = appendUnique(running, v.in.StatefulPods[i].Status.PodRevision)
 	}
-	for _, b := range v.in.Resting {
+	for _, b := range v.in.IdleBlocks {
 		running = append(running, b.running...)
 	}
 	common := ""
@@ -317,7 +317,7 @@ func everAvailable(in Input, f facts) string {
 		}
 	}
 	ever := indexrange.Of(slices.Collect(maps.Keys(kept)))
-	for _, b := range in.Resting {
+	for _, b := range in.IdleBlocks {
 		ever = append(ever, b.wanted...)
 	}
 	return indexrange.Format(indexrange.Join(ever))

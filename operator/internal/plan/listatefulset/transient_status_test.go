@@ -58,7 +58,7 @@ func TestFleetingStatus(t *testing.T) {
 			c.change(w)
 			p := Make(w.Input)
 			require.NotEqual(t, w.Set.Status, p.Status)
-			require.Equal(t, c.fleeting, p.StatusFleeting)
+			require.Equal(t, c.fleeting, p.StatusTransient)
 		})
 	}
 }

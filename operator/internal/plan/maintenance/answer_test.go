@@ -190,7 +190,7 @@ func TestOnceTheMarkIsGoneTheAnswerWaitsForThePodsToComeBack(t *testing.T) {
 	n.answered(a)
 	_, write = ToAnswer(y.NodeView)
 	require.False(t, write)
-	require.False(t, Answers(n.Node), "it stays until the next mark")
+	require.False(t, NeedsAnswer(n.Node), "it stays until the next mark")
 	n.marked(Permanent)
 	a, write = ToAnswer(y.NodeView)
 	require.True(t, write)

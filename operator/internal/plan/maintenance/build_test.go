@@ -115,7 +115,7 @@ func (s *scene) evicted(spod *v1alpha1.StatefulPod, ago time.Duration) {
 		tolerations = p.Spec.Tolerations
 	}
 	spod.Annotations[v1alpha1.AnnotationEvictionWish] = fmt.Sprintf(`{"podUID":%q,"node":%q,"emptied":%t,"user":"kim","lastSeen":%q}`,
-		spod.Status.PodUID, spod.Status.Node, n != nil && Emptied(n, tolerations), noon.Add(-ago).Format(time.RFC3339))
+		spod.Status.PodUID, spod.Status.Node, n != nil && IsBeingEmptied(n, tolerations), noon.Add(-ago).Format(time.RFC3339))
 }
 
 // write stores the maintenance requests as the API server would.

@@ -102,8 +102,8 @@ func hasTaint(n *corev1.Node, key string) bool {
 // be one that dedicates the node to the very pods that are to stay away.
 var closingTaints = []string{v1alpha1.AnnotationMaintenance, "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler"}
 
-// OfAutoscaler reports whether a taint with that key announces the node's deletion.
-func OfAutoscaler(key string) bool {
+// IsAutoscalerTaint reports whether a taint with that key announces the node's deletion.
+func IsAutoscalerTaint(key string) bool {
 	return key != v1alpha1.AnnotationMaintenance && slices.Contains(closingTaints, key)
 }
 
@@ -119,9 +119,9 @@ func isClosed(n *corev1.Node) bool {
 // Spec.Unschedulable, and out-of-service by Lost.
 var healthTaintPrefixes = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/"}
 
-// Emptied reports whether somebody is moving pods with these tolerations off the node: it is marked, cordoned, or has a taint that
+// IsBeingEmptied reports whether somebody is moving pods with these tolerations off the node: it is marked, cordoned, or has a taint that
 // they do not tolerate. Every drainer does one of these first: kubectl drain cordons, autoscalers taint.
-func Emptied(n *corev1.Node, tolerations []corev1.Toleration) bool {
+func IsBeingEmptied(n *corev1.Node, tolerations []corev1.Toleration) bool {
 	return n.Spec.Unschedulable || MarkOf(n) != nil || len(ClosingTaints(n.Spec.Taints, tolerations)) > 0
 }
 
@@ -141,7 +141,7 @@ func ClosingTaints(taints []corev1.Taint, tolerations []corev1.Toleration) (keys
 // MustAvoid reports whether a new Pod with these tolerations has to exclude the node in its own spec: it must not run there, yet the
 // scheduler could put it there.
 func MustAvoid(n *corev1.Node, tolerations []corev1.Toleration) bool {
-	return (Emptied(n, tolerations) || Lost(n)) && !repelsNewPod(n, tolerations)
+	return (IsBeingEmptied(n, tolerations) || Lost(n)) && !repelsNewPod(n, tolerations)
 }
 
 // taintRepels reports whether the taint keeps the scheduler from placing a pod with these tolerations.

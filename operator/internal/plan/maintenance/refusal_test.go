@@ -171,18 +171,18 @@ func TestToRefusal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := asked(newScene(aNode("n1")))
 			first := ToRefusal(r)
-			require.True(t, first.Once)
+			require.True(t, first.MayNotRetry)
 			first.Record.Lapsed = true
 			text, err := json.Marshal(first.Record)
 			require.NoError(t, err)
 			metav1.SetMetaDataAnnotation(&r.StatefulPod.ObjectMeta, v1alpha1.AnnotationEvictionWish, string(text))
 			r.User, r.Now = c.user, r.Now.Add(c.ago)
 			next := ToRefusal(r)
-			require.Equal(t, c.once, next.Once)
+			require.Equal(t, c.once, next.MayNotRetry)
 			require.False(t, next.Record.Lapsed)
 		})
 	}
 	t.Run("a closed node speaks for the caller", func(t *testing.T) {
-		require.False(t, ToRefusal(asked(newScene(aNode("n1").cordoned()))).Once)
+		require.False(t, ToRefusal(asked(newScene(aNode("n1").cordoned()))).MayNotRetry)
 	})
 }

@@ -162,12 +162,12 @@ func TestAnotherPodInPlaceOfTheEvictedOneIsNotEvicted(t *testing.T) {
 // requireRemembered holds that an eviction of a second ago stays recorded for ten minutes, so that its user is known.
 func (s *scene) requireRemembered(t *testing.T, w Requests) {
 	t.Helper()
-	require.Empty(t, w.Over)
-	require.Equal(t, noon.Add(10*time.Minute-time.Second), w.LookAgain)
-	s.Now = w.LookAgain
+	require.Empty(t, w.ExpiredEvictions)
+	require.Equal(t, noon.Add(10*time.Minute-time.Second), w.RequeueAt)
+	s.Now = w.RequeueAt
 	w = s.write()
-	require.Equal(t, []string{"db-0"}, w.Over)
-	require.Zero(t, w.LookAgain)
+	require.Equal(t, []string{"db-0"}, w.ExpiredEvictions)
+	require.Zero(t, w.RequeueAt)
 }
 
 func TestAPodThatIsBetweenTwoPodsKeepsItsRequest(t *testing.T) {
@@ -255,11 +255,11 @@ func TestHowLongAnEvictionIsWanted(t *testing.T) {
 			}
 			w := s.write()
 			require.Equal(t, c.request, len(w.List) == 1)
-			require.Equal(t, !c.request, len(w.Over) == 1)
+			require.Equal(t, !c.request, len(w.ExpiredEvictions) == 1)
 			if c.in == 0 {
-				require.Zero(t, w.LookAgain)
+				require.Zero(t, w.RequeueAt)
 			} else {
-				require.Equal(t, noon.Add(c.in), w.LookAgain)
+				require.Equal(t, noon.Add(c.in), w.RequeueAt)
 			}
 		})
 	}
@@ -273,7 +273,7 @@ func TestToRequests(t *testing.T) {
 		s.taken(spod)
 		w := s.write()
 		require.Empty(t, w.List)
-		require.Empty(t, w.Over)
+		require.Empty(t, w.ExpiredEvictions)
 	})
 }
 
@@ -292,11 +292,11 @@ func TestAMarkIsMoreThanAnEvictionAndKeepsItAlive(t *testing.T) {
 	s.evicted(s.statefulPod(0, 0, "n1"), time.Hour)
 	w := s.write()
 	require.Equal(t, []string{"0 temporary maintenance n1 uid-db-0"}, w.says())
-	require.Empty(t, w.Over)
+	require.Empty(t, w.ExpiredEvictions)
 	delete(n.Annotations, v1alpha1.AnnotationMaintenance)
 	w = s.write()
 	require.Empty(t, w.List)
-	require.Equal(t, []string{"db-0"}, w.Over)
+	require.Equal(t, []string{"db-0"}, w.ExpiredEvictions)
 }
 
 func TestAnEvictionThatCannotBeReadOrNamesNoNodeIsForgotten(t *testing.T) {
@@ -306,7 +306,7 @@ func TestAnEvictionThatCannotBeReadOrNamesNoNodeIsForgotten(t *testing.T) {
 		spod.Annotations[v1alpha1.AnnotationEvictionWish] = text
 		w := s.write()
 		require.Empty(t, w.List, text)
-		require.Equal(t, []string{"db-0"}, w.Over, text)
+		require.Equal(t, []string{"db-0"}, w.ExpiredEvictions, text)
 	}
 }
 
@@ -350,7 +350,7 @@ func TestAnOpenedNodeCallsTheEvictionsOfItsDrainOff(t *testing.T) {
 	n.Spec.Unschedulable = false
 	w := s.write()
 	require.Empty(t, w.List)
-	require.Equal(t, []string{"db-0"}, w.Over)
+	require.Equal(t, []string{"db-0"}, w.ExpiredEvictions)
 }
 
 // Another Pod under a lost node's name may be on its successor, of which a cache has not heard.

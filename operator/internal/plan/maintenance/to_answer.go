@@ -32,8 +32,8 @@ type NodeView struct {
 	Now        time.Time
 }
 
-// Answers reports whether the Node is marked, or was marked and its answer is not Returned yet.
-func Answers(n *corev1.Node) bool {
+// NeedsAnswer reports whether the Node is marked, or was marked and its answer is not Returned yet.
+func NeedsAnswer(n *corev1.Node) bool {
 	if MarkOf(n) != nil {
 		return true
 	}
@@ -43,7 +43,7 @@ func Answers(n *corev1.Node) bool {
 
 // ToAnswer returns the answer that the Node should carry, and whether it has to be written. There is none for a Node that nobody marked.
 func ToAnswer(h NodeView) (Answer, bool) {
-	if !Answers(h.Node) {
+	if !NeedsAnswer(h.Node) {
 		return Answer{}, false
 	}
 	before := AnswerOf(h.Node)
@@ -156,7 +156,7 @@ func (h *NodeView) answerAfterMark() Answer {
 	for i := range h.StatefulPods {
 		s := &h.StatefulPods[i]
 		g := s.Spec.Grant
-		if statefulpod.Open(s) && (g.Type == v1alpha1.Disrupt || g.Type == v1alpha1.SwapPods) {
+		if statefulpod.HasOpenGrant(s) && (g.Type == v1alpha1.Disrupt || g.Type == v1alpha1.SwapPods) {
 			notBack[s.Namespace+"/"+s.Name] = true
 		}
 	}

@@ -34,8 +34,8 @@ type EvictionRequest struct {
 	StatefulPod *v1alpha1.StatefulPod
 	// Guarded is the Pod's guarded controller as kind/name, or empty. Such a Pod is ours even before the operator has labeled it.
 	Guarded string
-	// Changes is true if the Pod is on no node, and its controller might not recreate it at the approved revision.
-	Changes bool
+	// MayChangeRevision is true if the Pod is on no node, and its controller might not recreate it at the approved revision.
+	MayChangeRevision bool
 	// Node that the pod is on; nil when it is on none or may not be read.
 	Node *corev1.Node
 	// Operations of the StatefulPod's set.
@@ -59,13 +59,13 @@ type Refusal struct {
 	Text     string
 	// Record is to be stored on the StatefulPod; nil when it is there already.
 	Record *Eviction
-	// Once is true for a first eviction from an open node. The record then applies only while the caller waits for the answer.
-	Once bool
+	// MayNotRetry is true for a first eviction from an open node. The record then applies only while the caller waits for the answer.
+	MayNotRetry bool
 	// Tainted is true for a first eviction from a tainted, uncordoned node. It stays queued unless this client has just evicted another pod of
 	// the set.
 	Tainted bool
-	// Foresee is true for a dry run that only a preview of the step can answer.
-	Foresee bool
+	// NeedsPreview is true for a dry run that only a preview of the step can answer.
+	NeedsPreview bool
 }
 
 // ToRefusal returns the answer to an eviction. Nil lets it pass: the pod is not ours, or it does not run.
@@ -95,7 +95,7 @@ func ToRefusal(r EvictionRequest) *Refusal {
 		return &Refusal{Gone: true, Text: fmt.Sprintf(
 			"pod %s was already evicted from node %s; the current pod of that name is its replacement and is not evicted", p.Name, last.Node)}
 	}
-	if r.Changes {
+	if r.MayChangeRevision {
 		// Another version would start on its volumes without an approval. No drain waits for such a pod, so nothing is recorded.
 		return &Refusal{Text: fmt.Sprintf("eviction of %[1]s is refused: the pod is not scheduled, and might come back at a revision that is not approved. Details: kubectl get op -n %[2]s. "+
 			"If that revision is safe for its data: kubectl delete pod %[1]s -n %[2]s", p.Name, p.Namespace)}
@@ -105,21 +105,21 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	}
 	op, instance := r.findOperation()
 	if r.DryRun && op == nil {
-		return &Refusal{Foresee: true}
+		return &Refusal{NeedsPreview: true}
 	}
 	answer := &Refusal{Text: waitreason.ForEviction(r.StatefulPod, op, instance)}
 	emptied := r.nodeIsBeingEmptied()
 	first := r.isFirstAttempt(last)
 	// On a closed node a drain is under way, and will retry. Elsewhere a client may take a refusal for final and try the next pod,
 	// as the descheduler does.
-	answer.Once = first && !emptied
+	answer.MayNotRetry = first && !emptied
 	answer.Tainted = first && emptied && !isClosed(r.Node) && MarkOf(r.Node) == nil
 	if first || r.isRecordOutdated(last, emptied) {
 		answer.Record = &Eviction{
 			PodUID:             string(p.UID),
 			Node:               p.Spec.NodeName,
 			Emptied:            emptied,
-			Told:               answer.Once,
+			Told:               answer.MayNotRetry,
 			User:               r.User,
 			GracePeriodSeconds: r.GracePeriodSeconds,
 			LastSeen:           r.Now,
@@ -146,9 +146,9 @@ func (r *EvictionRequest) isRecordOutdated(last *Eviction, emptied bool) bool {
 	return last.User == r.User && (last.Told || graceChanged)
 }
 
-// Awaited returns the caller's recorded eviction, if it has not lapsed and the caller has not been told its end. Otherwise it
+// PendingEviction returns the caller's recorded eviction, if it has not lapsed and the caller has not been told its end. Otherwise it
 // returns nil.
-func (r *EvictionRequest) Awaited() *Eviction {
+func (r *EvictionRequest) PendingEviction() *Eviction {
 	if r.StatefulPod == nil {
 		return nil
 	}
@@ -159,11 +159,11 @@ func (r *EvictionRequest) Awaited() *Eviction {
 	return nil
 }
 
-// Served reports whether the caller has just had the eviction of another pod of the set accepted, on an open node. The caller
+// JustEvictedAnother reports whether the caller has just had the eviction of another pod of the set accepted, on an open node. The caller
 // may take that eviction for failed, and be trying a substitute: the Eviction API reads the pod after the webhook has answered,
 // and returns 404 if it is gone. An eviction from a tainted node is accepted with a refusal, so it counts too if this node is
 // also being emptied.
-func (r *EvictionRequest) Served(set []v1alpha1.StatefulPod) bool {
+func (r *EvictionRequest) JustEvictedAnother(set []v1alpha1.StatefulPod) bool {
 	return slices.ContainsFunc(set, func(s v1alpha1.StatefulPod) bool {
 		e, err := EvictionOf(&s)
 		if err != nil || e == nil || s.Name == r.StatefulPod.Name {
@@ -195,7 +195,7 @@ func (r *EvictionRequest) isRetryForPredecessor(last *Eviction) bool {
 
 // nodeIsBeingEmptied reports whether the Pod's node is being emptied of pods with its tolerations.
 func (r *EvictionRequest) nodeIsBeingEmptied() bool {
-	return r.Node != nil && Emptied(r.Node, r.Pod.Spec.Tolerations)
+	return r.Node != nil && IsBeingEmptied(r.Node, r.Pod.Spec.Tolerations)
 }
 
 // findOperation returns the open Operation that takes the pod off its node, or else another open Operation on the pod, with the pod's status

@@ -35,10 +35,10 @@ type Requests struct {
 	Changed bool
 	// Lost are the StatefulPods whose node newly counts as lost, or does so with another Pod. Live reads must confirm that.
 	Lost []string
-	// Over are the StatefulPods whose recorded eviction can be removed.
-	Over []string
-	// LookAgain is when the next recorded eviction expires; zero for never.
-	LookAgain time.Time
+	// ExpiredEvictions are the StatefulPods whose recorded eviction can be removed.
+	ExpiredEvictions []string
+	// RequeueAt is when the next recorded eviction expires; zero for never.
+	RequeueAt time.Time
 }
 
 // Concerned returns the indices whose Pods must be read: their node is marked or lost, or they have an eviction or a
@@ -93,7 +93,7 @@ func ToRequests(b Block) Requests {
 	}
 	slices.SortFunc(w.List, func(x, y v1alpha1.MaintenanceWish) int { return cmp.Compare(x.Index, y.Index) })
 	slices.Sort(w.Lost)
-	slices.Sort(w.Over)
+	slices.Sort(w.ExpiredEvictions)
 	w.Changed = !equality.Semantic.DeepEqual(w.List, b.Index.Spec.Maintenance)
 	return w
 }
@@ -225,7 +225,7 @@ func (p *planner) swapsForDrainer(s *v1alpha1.StatefulPod, request *v1alpha1.Mai
 // isBeingEmptied reports whether the node is being emptied of pods like the StatefulPod's, which then cannot come back there.
 func (p *planner) isBeingEmptied(s *v1alpha1.StatefulPod, node string) bool {
 	n := p.Nodes[node]
-	return n != nil && Emptied(n, p.tolerationsOf(s))
+	return n != nil && IsBeingEmptied(n, p.tolerationsOf(s))
 }
 
 // tolerationsOf returns the tolerations of the StatefulPod's Pod. Without a Pod, they come from its Revision.
@@ -321,7 +321,7 @@ func (p *planner) requestFromEviction(s *v1alpha1.StatefulPod, pod *corev1.Pod, 
 		if p.Now.Before(ends) {
 			p.requeueNoLaterThan(ends)
 		} else {
-			p.out.Over = append(p.out.Over, s.Name)
+			p.out.ExpiredEvictions = append(p.out.ExpiredEvictions, s.Name)
 		}
 		return v1alpha1.MaintenanceWish{}
 	}
@@ -333,7 +333,7 @@ func (p *planner) requestFromEviction(s *v1alpha1.StatefulPod, pod *corev1.Pod, 
 		p.requeueNoLaterThan(e.LastSeen.Add(successorWindow))
 		return v1alpha1.MaintenanceWish{}
 	}
-	p.out.Over = append(p.out.Over, s.Name)
+	p.out.ExpiredEvictions = append(p.out.ExpiredEvictions, s.Name)
 	return v1alpha1.MaintenanceWish{}
 }
 
@@ -348,8 +348,8 @@ func (p *planner) hasSuccessor(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1
 }
 
 func (p *planner) requeueNoLaterThan(at time.Time) {
-	if p.out.LookAgain.IsZero() || at.Before(p.out.LookAgain) {
-		p.out.LookAgain = at
+	if p.out.RequeueAt.IsZero() || at.Before(p.out.RequeueAt) {
+		p.out.RequeueAt = at
 	}
 }
 

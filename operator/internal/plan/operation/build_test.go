@@ -201,11 +201,11 @@ func (w *store) approve(decision, operation, pod string) *store {
 	p := Make(w.Input)
 	about := p.About[Ref{operation, pod}]
 	a.PodUID, a.PodDown, a.Policy, a.ACM = about.PodUID, about.Down, p.Request.Policy, p.Request.ACM
-	w.Held = append(w.Held, approval.Held{Approval: a, Phase: approval.Received})
+	w.Held = append(w.Held, approval.Tracked{Approval: a, Phase: approval.Received})
 	return w
 }
 
-func (w *store) held(decision string) *approval.Held {
+func (w *store) held(decision string) *approval.Tracked {
 	for i := range w.Held {
 		if w.Held[i].Decision == decision {
 			return &w.Held[i]
@@ -215,7 +215,7 @@ func (w *store) held(decision string) *approval.Held {
 }
 
 func (w *store) drop(decision string) {
-	w.Held = slices.DeleteFunc(w.Held, func(h approval.Held) bool { return h.Decision == decision })
+	w.Held = slices.DeleteFunc(w.Held, func(h approval.Tracked) bool { return h.Decision == decision })
 }
 
 // step plans once and stores everything that the plan writes.

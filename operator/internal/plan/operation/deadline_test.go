@@ -61,7 +61,7 @@ func (w *store) answerAll(d acmrequest.Decision) {
 	}
 	approvals, said := ProcessAnswer(SentRequest{Request: p.Request, Pods: p.About, SentAt: w.Now}, answer, w.LastDecisions, w.Now)
 	for _, a := range approvals {
-		w.Held = append(w.Held, approval.Held{Approval: a, Phase: approval.Received})
+		w.Held = append(w.Held, approval.Tracked{Approval: a, Phase: approval.Received})
 	}
 	for ref, last := range said {
 		w.LastDecisions[ref] = last

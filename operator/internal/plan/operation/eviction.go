@@ -58,7 +58,7 @@ func (snap *snapshot) evictionObstacle(i *instance) v1alpha1.Reason {
 	severalPDBs := len(pdbs) > 1
 	pdbExhausted := len(pdbs) == 1 && pdbs[0].Status.DisruptionsAllowed == 0
 	if statefulpod.Ready(pod) && (severalPDBs || pdbExhausted) {
-		return workload.HeldBy(pdbs)
+		return workload.PDBRefusalReason(pdbs)
 	}
 	refusal := s.Status.EvictionRefused
 	refusedForThisPod := refusal != nil && s.Status.PodUID == string(pod.UID)

@@ -21,7 +21,7 @@ func (snap *snapshot) acceptRecreatedPod(s *v1alpha1.StatefulPod) *change {
 	if statefulpod.AtApproved(s, pod) && s.Spec.State == v1alpha1.Running {
 		return nil
 	}
-	open := statefulpod.Open(s)
+	open := statefulpod.HasOpenGrant(s)
 	if open {
 		// The grant of a superseded step stays open, and no other code reverts it.
 		if by := snap.instanceOf(s.Spec.Grant.Operation, s.Name); by == nil || !by.storedStatus.State.Ended() {
@@ -48,7 +48,7 @@ func (snap *snapshot) guardedPodObstacle(i *instance) v1alpha1.Reason {
 	switch {
 	case kind.Creates() || s == nil || i.op.Spec.Type == v1alpha1.ScaleIn:
 	case pod == nil, !statefulpod.AtApproved(s, pod):
-		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: workload.FactsOf(i.set).Maker + " is recreating the Pod"}
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: workload.FactsOf(i.set).Creator + " is recreating the Pod"}
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 			"it would come back at revision %s, so the eviction waits until that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
@@ -69,7 +69,7 @@ func (snap *snapshot) uncreatedPodsObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
-		"%s has yet to create %d of its pods; the update waits until they exist", workload.FactsOf(i.set).Maker, n)}
+		"%s has yet to create %d of its pods; the update waits until they exist", workload.FactsOf(i.set).Creator, n)}
 }
 
 // updatedToLeave reports whether a pod is updated only because it leaves its node: OnDelete or a partition would leave it as it is.

@@ -104,7 +104,7 @@ func (snap *snapshot) countCaps() *caps {
 	}
 	for place, list := range snap.byIndex {
 		for _, s := range list {
-			if statefulpod.Removing(s.Spec.Grant) && snap.grantInFlight(s) {
+			if statefulpod.GrantDisruptsPod(s.Spec.Grant) && snap.grantInFlight(s) {
 				c.markUnavailable(place)
 			} else if at := snap.unwantedPodDownAt(s); at.After(c.uncountedLoss) {
 				c.uncountedLoss = at
@@ -134,7 +134,7 @@ func (snap *snapshot) unwantedPodDownAt(s *v1alpha1.StatefulPod) time.Time {
 
 // predatesLoss reports whether an approval to take a pod down was requested before caps.uncountedLoss. The policy may then not have
 // seen that other pod go down.
-func (snap *snapshot) predatesLoss(h *approval.Held, down bool) bool {
+func (snap *snapshot) predatesLoss(h *approval.Tracked, down bool) bool {
 	return h != nil && costsAvailability(h.Stage) && !down && h.At.Before(snap.caps.uncountedLoss)
 }
 
@@ -142,7 +142,7 @@ func (snap *snapshot) predatesLoss(h *approval.Held, down bool) bool {
 // for another stage nor has ended otherwise. Requests to the ACM no longer list a deleted Operation, so its grant counts only until
 // the Pod that it was for is gone. After that, the operator and the ACM both go by the pod's availability.
 func (snap *snapshot) grantInFlight(s *v1alpha1.StatefulPod) bool {
-	if !statefulpod.Open(s) {
+	if !statefulpod.HasOpenGrant(s) {
 		return false
 	}
 	g := s.Spec.Grant
@@ -198,7 +198,7 @@ func (snap *snapshot) freesQuotaForOthers(i *instance) bool {
 		if !awaitsPod {
 			return false
 		}
-		refusal := cmp.Or(statefulpod.Refused(s), workload.FactsOf(snap.sets[place.set]).Refused)
+		refusal := cmp.Or(statefulpod.CreationRefusal(s), workload.FactsOf(snap.sets[place.set]).Refused)
 		if !statefulpod.OverQuota(refusal) {
 			return false
 		}

@@ -200,7 +200,7 @@ func TestHardCap(t *testing.T) {
 			v1alpha1.AnnotationBreakGlassBy: "eve",
 		}
 		for _, f := range w.step().Forced {
-			w.Held = append(w.Held, approval.Held{Approval: f.Approval, Phase: approval.Received})
+			w.Held = append(w.Held, approval.Tracked{Approval: f.Approval, Phase: approval.Received})
 		}
 		require.Equal(t, pods, granted(w.step()))
 	})

@@ -68,7 +68,7 @@ func (snap *snapshot) withIdleTakeDowns(times []int64, since int64) []int64 {
 }
 
 // buildHistory returns when pods were approved to go down, newest first. It includes the approvals that are not recorded yet.
-func (snap *snapshot) buildHistory(held []*approval.Held) *acmv1.History {
+func (snap *snapshot) buildHistory(held []*approval.Tracked) *acmv1.History {
 	byUID := map[string][]metav1.MicroTime{}
 	for _, set := range snap.sets {
 		for _, r := range set.Status.RemovedPods {

@@ -58,7 +58,7 @@ func TestVolumes(t *testing.T) {
 			require.Equal(t, !ends, w.statefulPod(next) != nil, "the storage has no other place: it waits for a person")
 			if ends {
 				require.Equal(t, "add Withdrawn", l.said[len(l.said)-1])
-				require.False(t, statefulpod.Open(w.statefulPod("db-0")))
+				require.False(t, statefulpod.HasOpenGrant(w.statefulPod("db-0")))
 			}
 		}
 	})

@@ -103,7 +103,7 @@ type Input struct {
 	// ExclusiveFor is for how long no other leader can have been given an approval that it may still act on.
 	ExclusiveFor time.Duration
 	// Held are the leadership term's approvals for the application.
-	Held          []approval.Held
+	Held          []approval.Tracked
 	LastDecisions map[Ref]LastDecision
 	// PolicyStatus is the last one that the ACM sent in this leadership term; nil before the first.
 	PolicyStatus *acmrequest.PolicyStatus

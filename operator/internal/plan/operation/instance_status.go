@@ -63,7 +63,7 @@ type side struct {
 	// pod is the StatefulPod's own Pod; nil when there is none.
 	pod *corev1.Pod
 	// approval of the grant's decision in this leadership term; nil when there is none.
-	approval *approval.Held
+	approval *approval.Tracked
 }
 
 // view is everything that an instance's state depends on.
@@ -128,13 +128,13 @@ func statusOfView(v view) status {
 func singlePodStatus(v view) status {
 	g := v.ownGrant()
 	switch {
-	case g == nil, g.Stage == v1alpha1.StageDrain && !statefulpod.Open(v.statefulPod):
+	case g == nil, g.Stage == v1alpha1.StageDrain && !statefulpod.HasOpenGrant(v.statefulPod):
 		return ungrantedStatus(v)
 	case g.Stage == v1alpha1.StageRelease && v.podWasRecreated():
 		return status{state: v1alpha1.Succeeded, stage: g.Stage}
-	case g.Stage == v1alpha1.StageRelease && !statefulpod.Open(v.statefulPod):
+	case g.Stage == v1alpha1.StageRelease && !statefulpod.HasOpenGrant(v.statefulPod):
 		return status{state: v1alpha1.Acting, stage: g.Stage, todo: todoRemove}
-	case !statefulpod.Open(v.statefulPod):
+	case !statefulpod.HasOpenGrant(v.statefulPod):
 		return status{state: v1alpha1.Succeeded, stage: g.Stage}
 	}
 	return openGrantStatus(v)
@@ -173,7 +173,7 @@ func (v *view) ownGrant() *v1alpha1.Grant { return v.side.grantFor(v.operation) 
 
 // ungrantedStatus returns the status of an instance without an open grant of its own.
 func ungrantedStatus(v view) status {
-	taken := v.statefulPod != nil && v.ownGrant() == nil && statefulpod.Open(v.statefulPod)
+	taken := v.statefulPod != nil && v.ownGrant() == nil && statefulpod.HasOpenGrant(v.statefulPod)
 	switch {
 	case v.statefulPod == nil && v.kind == v1alpha1.ScaleIn && v.absent:
 		return status{state: v1alpha1.Succeeded, stage: cmp.Or(v.beforeStage, v1alpha1.StageRemove)}
@@ -188,7 +188,7 @@ func ungrantedStatus(v view) status {
 		return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}
 	case v.desiredChange == changeCalledOff:
 		return withdrawnStatus(v)
-	case v.statefulPod != nil && !statefulpod.Open(v.statefulPod) && alreadyAsDesired(v):
+	case v.statefulPod != nil && !statefulpod.HasOpenGrant(v.statefulPod) && alreadyAsDesired(v):
 		return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}
 	}
 	return v.waitForStage(v.firstStage(), false)
@@ -254,7 +254,7 @@ func missingStatefulPodStatus(v view) status {
 // created. If that StatefulPod has got a Pod after all, it is left to a scale-in.
 func withdrawnStatus(v view) status {
 	prepared := v.kind == v1alpha1.ScaleOut && v.statefulPod != nil && v.statefulPod.Spec.State == v1alpha1.Stopped
-	if prepared && v.pod == nil && !statefulpod.Open(v.statefulPod) {
+	if prepared && v.pod == nil && !statefulpod.HasOpenGrant(v.statefulPod) {
 		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageAdd, todo: todoRemove}
 	}
 	return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}

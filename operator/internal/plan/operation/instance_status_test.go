@@ -91,7 +91,7 @@ func (s scene) give(v *view) {
 		if s.expired {
 			left = 0
 		}
-		v.approval = &approval.Held{Approval: approval.Approval{Decision: "d1", Deadline: noon.Add(left)}, Phase: s.phase}
+		v.approval = &approval.Tracked{Approval: approval.Approval{Decision: "d1", Deadline: noon.Add(left)}, Phase: s.phase}
 	}
 }
 

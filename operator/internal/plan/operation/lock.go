@@ -37,7 +37,7 @@ func (snap *snapshot) lockOn(place indexKey) *lock {
 	if g == nil {
 		return nil
 	}
-	if snap.isComplete(g.Operation) && !statefulpod.Open(s) {
+	if snap.isComplete(g.Operation) && !statefulpod.HasOpenGrant(s) {
 		return nil
 	}
 	held := &lock{g.Operation, g.Type, s.Name, snap.instanceOf(g.Operation, s.Name)}
@@ -46,7 +46,7 @@ func (snap *snapshot) lockOn(place indexKey) *lock {
 		return nil
 	case held.by != nil:
 		return held
-	case !statefulpod.Open(s):
+	case !statefulpod.HasOpenGrant(s):
 		return nil
 	case snap.in.OperationsGone[g.Operation] && statefulpod.EvidenceOf(s, snap.pods[s.Name]) == statefulpod.Acted:
 		return nil
@@ -88,7 +88,7 @@ func (snap *snapshot) mayOverwriteGrant(s *v1alpha1.StatefulPod, by *instance) b
 		return true
 	}
 	if i := snap.instanceOf(g.Operation, s.Name); i != nil {
-		lockElsewhere := i.old.statefulPod != s && !statefulpod.Open(s)
+		lockElsewhere := i.old.statefulPod != s && !statefulpod.HasOpenGrant(s)
 		return i == by || lockElsewhere || i.storedStatus.State.Ended() || snap.yieldsLockTo(i, by)
 	}
 	return snap.in.OperationsGone[g.Operation]
@@ -185,11 +185,11 @@ func deletedPVCObstacle(i *instance) v1alpha1.Reason {
 	if r := statefulpod.ActiveRebuild(s); r != nil && r.Started {
 		return v1alpha1.Reason{} // the rebuild has deleted the PVCs, and keeps their PVs
 	}
-	terminating := statefulpod.TerminatingClaims(s)
+	terminating := statefulpod.TerminatingPVCs(s)
 	if terminating == "" {
 		return v1alpha1.Reason{}
 	}
-	return v1alpha1.Reason{Code: acmrequest.CodeClaimDeleted, Message: terminating + "; " + waitreason.ClaimDeletedAdvice}
+	return v1alpha1.Reason{Code: acmrequest.CodePVCDeleted, Message: terminating + "; " + waitreason.PVCDeletedAdvice}
 }
 
 // noteScaleIn adds the StatefulPod's index to scaledIn if its grant is for a scale-in.

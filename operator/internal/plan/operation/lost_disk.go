@@ -50,7 +50,7 @@ func (snap *snapshot) anotherPodStaysUp(i *instance) bool {
 		return true // the pods of an idle block are available
 	}
 	staysUp := func(s *v1alpha1.StatefulPod) bool {
-		return snap.isAvailable(s) && !statefulpod.Open(s) && snap.pods[s.Name].Spec.NodeName != i.old.pod.Spec.NodeName
+		return snap.isAvailable(s) && !statefulpod.HasOpenGrant(s) && snap.pods[s.Name].Spec.NodeName != i.old.pod.Spec.NodeName
 	}
 	for place, list := range snap.byIndex {
 		if snap.desired[place].Presence == v1alpha1.Present && slices.ContainsFunc(list, staysUp) {

@@ -80,8 +80,8 @@ func (snap *snapshot) leaveRequestedAt(i *instance) time.Time {
 func allNodesClosed(nodes []corev1.Node, pod *corev1.Pod) bool {
 	others := false
 	for i := range nodes {
-		if n := &nodes[i]; statefulpod.Selects(pod, n) {
-			if !maintenance.Emptied(n, pod.Spec.Tolerations) {
+		if n := &nodes[i]; statefulpod.PodSelectsNode(pod, n) {
+			if !maintenance.IsBeingEmptied(n, pod.Spec.Tolerations) {
 				return false
 			}
 			others = others || n.Name != pod.Spec.NodeName

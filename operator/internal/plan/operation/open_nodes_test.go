@@ -71,7 +71,7 @@ func TestPlacement(t *testing.T) {
 		}
 		p := w.step()
 		require.Len(t, p.Forced, 1)
-		w.Held = append(w.Held, approval.Held{Approval: p.Forced[0].Approval, Phase: approval.Received})
+		w.Held = append(w.Held, approval.Tracked{Approval: p.Forced[0].Approval, Phase: approval.Received})
 		require.Len(t, w.step().Grants, 1)
 	})
 

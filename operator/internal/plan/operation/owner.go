@@ -43,7 +43,7 @@ func (snap *snapshot) othersChangedSinceDelete(s *v1alpha1.StatefulPod) bool {
 			g := other.Spec.Grant
 			pod := snap.pods[other.Name]
 			isLive := pod != nil && pod.DeletionTimestamp == nil
-			if other.Name != s.Name && statefulpod.Open(other) && isLive && g.PodUID == string(pod.UID) {
+			if other.Name != s.Name && statefulpod.HasOpenGrant(other) && isLive && g.PodUID == string(pod.UID) {
 				return true // it is about to go
 			}
 		}
@@ -53,5 +53,5 @@ func (snap *snapshot) othersChangedSinceDelete(s *v1alpha1.StatefulPod) bool {
 	if then == "" || len(snap.in.Idle) > 0 {
 		return false
 	}
-	return then != guard.Among(snap.in.Pods, s.Name)
+	return then != guard.HashOfOtherPods(snap.in.Pods, s.Name)
 }

@@ -46,7 +46,7 @@ func (snap *snapshot) planReturns(p *Plan) {
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 		}
 	}
-	for _, s := range snap.sortedStatefulPods(statefulpod.Open) {
+	for _, s := range snap.sortedStatefulPods(statefulpod.HasOpenGrant) {
 		g := s.Spec.Grant
 		if snap.ops[g.Operation] != nil || !snap.in.OperationsGone[g.Operation] {
 			continue
@@ -111,7 +111,7 @@ func (snap *snapshot) planForget(p *Plan) {
 func (snap *snapshot) openDecisions() map[string]bool {
 	open := map[string]bool{}
 	for _, s := range snap.statefulPods {
-		if statefulpod.Open(s) {
+		if statefulpod.HasOpenGrant(s) {
 			open[s.Spec.Grant.Decision] = true
 		}
 	}
@@ -152,7 +152,7 @@ func (snap *snapshot) planWake(p *Plan) {
 	}
 	snap.wakeForRebuilds(consider)
 	for _, s := range snap.statefulPods {
-		if s.Spec.MinReadySeconds == 0 && !statefulpod.Open(s) {
+		if s.Spec.MinReadySeconds == 0 && !statefulpod.HasOpenGrant(s) {
 			continue // time alone does not make it available
 		}
 		if in := statefulpod.AvailabilityOf(s, snap.pods[s.Name], snap.in.Now).In; in > 0 {

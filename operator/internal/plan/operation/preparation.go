@@ -103,7 +103,7 @@ func (snap *snapshot) actionRecords() (all []v1alpha1.ActionRecord) {
 func (snap *snapshot) actionRecordsOf(i *instance) (own []*v1alpha1.ActionRecord) {
 	all := snap.actionRecords()
 	for n := range all {
-		if r := &all[n]; r.Operation == i.op.Name && r.Pod == i.spec.Pod && action.Stands(r, i.lastDecision.NeedsSince) {
+		if r := &all[n]; r.Operation == i.op.Name && r.Pod == i.spec.Pod && action.IsCurrent(r, i.lastDecision.NeedsSince) {
 			own = append(own, r)
 		}
 	}
@@ -142,7 +142,7 @@ func (snap *snapshot) preparingPods() (list []*acmv1.Preparing) {
 		if r.Application != snap.in.Application.Name || !r.OwesUndo() {
 			continue
 		}
-		if i := snap.byRef[Ref{r.Operation, r.Pod}]; i == nil || !action.Stands(&r, i.lastDecision.NeedsSince) {
+		if i := snap.byRef[Ref{r.Operation, r.Pod}]; i == nil || !action.IsCurrent(&r, i.lastDecision.NeedsSince) {
 			list = append(list, &acmv1.Preparing{Set: r.Set, Pod: r.Pod, CapUnit: wireUnit(indexKey{r.Set, r.Index})})
 		}
 	}

@@ -81,7 +81,7 @@ func rebuildStatus(v view) status {
 		return missingStatefulPodStatus(v)
 	}
 	r := statefulpod.ActiveRebuild(s)
-	if v.ownGrant() != nil && statefulpod.Open(s) {
+	if v.ownGrant() != nil && statefulpod.HasOpenGrant(s) {
 		// A pod that is back on a broken disk never becomes available.
 		st := openGrantStatus(v)
 		if st.state != v1alpha1.Verifying || r != nil {
@@ -140,7 +140,7 @@ func (snap *snapshot) applyRebuildRequest(s *v1alpha1.StatefulPod) *change {
 		return nil
 	}
 	return &change{"a rebuild is requested", func(s *v1alpha1.StatefulPodSpec) {
-		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.ClaimUIDs, Canceled: request.Cancel}
+		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.PVCUIDs, Canceled: request.Cancel}
 	}}
 }
 
@@ -213,7 +213,7 @@ func (snap *snapshot) markRebuildGrant(i *instance, s *v1alpha1.StatefulPod) {
 }
 
 // releaseOldVolumes records that the member has caught up. That needs no grant: it takes no pod down, and stays true if it comes late.
-func releaseOldVolumes(i *instance, h *approval.Held) Adjustment {
+func releaseOldVolumes(i *instance, h *approval.Tracked) Adjustment {
 	next := i.old.statefulPod.DeepCopy()
 	next.Spec.Rebuild.CaughtUp = h.Decision
 	return Adjustment{StatefulPod: next, Why: fmt.Sprintf("it has caught up on its new volumes, by decision %s; the old ones are released", h.Decision)}

@@ -124,7 +124,7 @@ func (snap *snapshot) otherMembersObstacle(i *instance) v1alpha1.Reason {
 	var down []string
 	for place, list := range snap.byIndex {
 		for _, s := range list {
-			if place != i.indexKey() && (statefulpod.Open(s) || !snap.isAvailable(s)) {
+			if place != i.indexKey() && (statefulpod.HasOpenGrant(s) || !snap.isAvailable(s)) {
 				down = append(down, s.Name)
 			}
 		}

@@ -25,7 +25,7 @@ func consents(s *v1alpha1.LiStatefulSetSpec) {
 func (w *store) requestRebuild(indices ...int32) string {
 	w.Sets[0].Annotations = map[string]string{}
 	for _, i := range indices {
-		w.Sets[0].Annotations[rebuild.Annotation(v1alpha1.PodName("db", i, 0))] = rebuild.Request{ID: "b1", ClaimUIDs: []string{"old"}}.Encode()
+		w.Sets[0].Annotations[rebuild.Annotation(v1alpha1.PodName("db", i, 0))] = rebuild.Request{ID: "b1", PVCUIDs: []string{"old"}}.Encode()
 	}
 	w.step()
 	for _, i := range indices {

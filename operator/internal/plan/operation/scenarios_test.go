@@ -49,7 +49,7 @@ func (l *scenario) turn() {
 			continue
 		}
 		l.next++
-		l.Held = append(l.Held, approval.Held{Phase: approval.Received, Approval: approval.Approval{
+		l.Held = append(l.Held, approval.Tracked{Phase: approval.Received, Approval: approval.Approval{
 			Decision: fmt.Sprintf("d%d", l.next), Application: l.Application, Policy: p.Request.Policy, ACM: p.Request.ACM,
 			Operation: i.Operation, Type: v1alpha1.OperationType(i.Type.Code()), Stage: v1alpha1.Stage(i.Stage.Code()), Set: i.Set, Pod: i.Pod,
 			Index: i.Index, Incarnation: i.Incarnation, PodUID: about.PodUID, PodDown: about.Down, At: l.Now, Deadline: l.Now.Add(30 * time.Second),
@@ -254,7 +254,7 @@ func TestSwap(t *testing.T) {
 			require.Equal(t, []string{"db-0 Running", "db-1 Running", "db-2 Running"}, names(w), name)
 			require.NotNil(t, w.pod("db-0"), name)
 			require.True(t, w.operation(l.op).Ended(), "%s: %v", name, l.said)
-			require.False(t, statefulpod.Open(w.statefulPod("db-0")), name)
+			require.False(t, statefulpod.HasOpenGrant(w.statefulPod("db-0")), name)
 		}
 	})
 
@@ -470,7 +470,7 @@ func TestForcedOperation(t *testing.T) {
 	require.Len(t, p.Forced, 2)
 	for _, f := range p.Forced {
 		require.Equal(t, "eve", f.Override.By)
-		w.Held = append(w.Held, approval.Held{Approval: f.Approval, Phase: approval.Received})
+		w.Held = append(w.Held, approval.Tracked{Approval: f.Approval, Phase: approval.Received})
 	}
 	require.Equal(t, []string{"db-1"}, granted(w.step()), "one at a time: the hard cap stands")
 	q := Make(w.Input).Request

@@ -39,7 +39,7 @@ type snapshot struct {
 	foreignNames map[string]bool
 	// pods by name, each its StatefulPod's own.
 	pods      map[string]*corev1.Pod
-	approvals map[string]*approval.Held
+	approvals map[string]*approval.Tracked
 	// revisions by name, those that matter.
 	revisions map[string]*v1alpha1.Revision
 	// instances of the open Operations in order, by each pod that they are about, and by Operation.
@@ -86,7 +86,7 @@ func newSnapshot(in Input) *snapshot {
 		in: in, sets: map[string]*v1alpha1.LiStatefulSet{}, indexes: map[string]*v1alpha1.PodIndex{},
 		desired: make(map[indexKey]v1alpha1.StagedIndex, n), wanted: map[string][]int32{}, ops: map[string]*v1alpha1.Operation{},
 		statefulPods: make(map[string]*v1alpha1.StatefulPod, n), byIndex: make(map[indexKey][]*v1alpha1.StatefulPod, n), foreignNames: map[string]bool{},
-		pods: make(map[string]*corev1.Pod, n), approvals: make(map[string]*approval.Held, len(in.Held)),
+		pods: make(map[string]*corev1.Pod, n), approvals: make(map[string]*approval.Tracked, len(in.Held)),
 		byRef: make(map[Ref]*instance, len(in.LastDecisions)), byOperation: map[string][]*instance{},
 		revisions: map[string]*v1alpha1.Revision{}, swaps: map[indexKey][]*instance{}, growingPods: map[string]int32{}, limits: map[string]int32{},
 		inPlacePossible: map[[2]string]bool{}, pvcs: make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs)), missing: map[string][]int32{},

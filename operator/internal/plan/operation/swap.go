@@ -32,9 +32,9 @@ func swapStatus(v view) status {
 		return unlockedSwapStatus(v)
 	case g.Replacement != "":
 		return addingSwapStatus(v)
-	case g.Stage == v1alpha1.StageDrain && !statefulpod.Open(v.statefulPod):
+	case g.Stage == v1alpha1.StageDrain && !statefulpod.HasOpenGrant(v.statefulPod):
 		return v.waitToRemoveOld()
-	case !statefulpod.Open(v.statefulPod):
+	case !statefulpod.HasOpenGrant(v.statefulPod):
 		// Its PVCs are deleted, or it runs again because the swap was called off before the replacement was added.
 		return singlePodStatus(v)
 	}
@@ -70,13 +70,13 @@ func unlockedSwapStatus(v view) status {
 	s := &v.statefulPod.Spec
 	n := v.next
 	switch {
-	case v.before.InFlight() && statefulpod.Open(v.statefulPod):
+	case v.before.InFlight() && statefulpod.HasOpenGrant(v.statefulPod):
 		return status{state: v1alpha1.Superseded, stage: v.beforeStage, supersededBy: s.Grant.Operation}
 	case v.replacementWasAvailable():
 		return v.waitToRemoveOld()
 	case v.desiredChange == changeCalledOff && n.statefulPod != nil:
 		return v.removeReplacement()
-	case v.desiredChange == changeCalledOff && s.State == v1alpha1.Stopped && !statefulpod.Open(v.statefulPod):
+	case v.desiredChange == changeCalledOff && s.State == v1alpha1.Stopped && !statefulpod.HasOpenGrant(v.statefulPod):
 		return status{state: v1alpha1.Holding, stage: v1alpha1.StageRemove, todo: todoResume}
 	case v.desiredChange == changeCalledOff, v.replacementWasRemoved():
 		return status{state: v1alpha1.Withdrawn, stage: v1alpha1.StageAdd}
@@ -99,7 +99,7 @@ func unlockedSwapStatus(v view) status {
 // after its lock was taken back. That grant ends first.
 func (v *view) replacementIsBeingAdded() bool {
 	g := v.next.grantFor(v.operation)
-	return g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.Open(v.next.statefulPod)
+	return g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.HasOpenGrant(v.next.statefulPod)
 }
 
 // waitToRemoveOld returns the status that waits for the old pod's next stage: drain if it serves clients, otherwise remove.
@@ -122,7 +122,7 @@ func (v *view) cleanUpOld() status {
 func (v *view) removeReplacement() status {
 	n := v.next
 	g := n.statefulPod.Spec.Grant
-	leaving := g != nil && g.Operation == v.operation && g.Stage == v1alpha1.StageRemove && statefulpod.Open(n.statefulPod)
+	leaving := g != nil && g.Operation == v.operation && g.Stage == v1alpha1.StageRemove && statefulpod.HasOpenGrant(n.statefulPod)
 	switch {
 	case leaving:
 		st := openGrantStatus(v.sideAsInstance(n, v1alpha1.ScaleIn))

@@ -156,7 +156,7 @@ func (h side) grantFor(operation string) *v1alpha1.Grant {
 // node. That ends every move, so it gets no Event.
 func (snap *snapshot) clearPlacement(s *v1alpha1.StatefulPod) *change {
 	isConstrained := s.Spec.Node != "" || len(s.Spec.AvoidNodes) > 0
-	if !isConstrained || statefulpod.Open(s) || !snap.isAvailable(s) || snap.lockOn(indexKey{s.Spec.Set, s.Spec.Index}) != nil {
+	if !isConstrained || statefulpod.HasOpenGrant(s) || !snap.isAvailable(s) || snap.lockOn(indexKey{s.Spec.Set, s.Spec.Index}) != nil {
 		return nil
 	}
 	return &change{apply: func(s *v1alpha1.StatefulPodSpec) {

@@ -52,7 +52,7 @@ func (snap *snapshot) planForcedApprovals(p *Plan) {
 		if pod := i.currentPod(); pod != nil {
 			a.PodUID = string(pod.UID)
 		}
-		if why := snap.whyApprovalVoid(i, &approval.Held{Approval: a, Phase: approval.Received}); why.Code != "" {
+		if why := snap.whyApprovalVoid(i, &approval.Tracked{Approval: a, Phase: approval.Received}); why.Code != "" {
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 			continue
 		}

@@ -61,19 +61,19 @@ func (snap *snapshot) planGrants(p *Plan) {
 }
 
 // receivedApprovals returns the approvals that are not recorded yet, in the order of their decisions.
-func (snap *snapshot) receivedApprovals() []approval.Held {
-	var held []approval.Held
+func (snap *snapshot) receivedApprovals() []approval.Tracked {
+	var held []approval.Tracked
 	for i := range snap.in.Held {
 		if snap.in.Held[i].Phase == approval.Received {
 			held = append(held, snap.in.Held[i])
 		}
 	}
-	slices.SortFunc(held, func(a, b approval.Held) int { return strings.Compare(a.Decision, b.Decision) })
+	slices.SortFunc(held, func(a, b approval.Tracked) int { return strings.Compare(a.Decision, b.Decision) })
 	return held
 }
 
 // postponeApproval reports whether the approval cannot be recorded now. It then voids the approval, or keeps it for a later reconcile.
-func (snap *snapshot) postponeApproval(p *Plan, i *instance, h *approval.Held) bool {
+func (snap *snapshot) postponeApproval(p *Plan, i *instance, h *approval.Tracked) bool {
 	if snap.inPrecheck(i) && h.Type == snap.askedType(i) {
 		snap.endPrecheck(i, h.Deadline)
 		p.Void = append(p.Void, h.Decision)
@@ -111,10 +111,10 @@ func (i *instance) grantTarget() *v1alpha1.StatefulPod {
 }
 
 // grantIsStored reports whether the approval is seen to be stored.
-func (snap *snapshot) grantIsStored(i *instance, h *approval.Held) bool {
+func (snap *snapshot) grantIsStored(i *instance, h *approval.Tracked) bool {
 	for _, s := range []*v1alpha1.StatefulPod{i.old.statefulPod, i.next.statefulPod} {
 		g := grantOf(s)
-		if g != nil && g.Decision == h.Decision && g.Session == snap.in.Session && statefulpod.Open(s) {
+		if g != nil && g.Decision == h.Decision && g.Session == snap.in.Session && statefulpod.HasOpenGrant(s) {
 			return true
 		}
 	}
@@ -123,7 +123,7 @@ func (snap *snapshot) grantIsStored(i *instance, h *approval.Held) bool {
 
 // whyApprovalVoid returns why an approval can no longer be used; the reason has no code if it can. Everything has to be as it was
 // when the approval was requested.
-func (snap *snapshot) whyApprovalVoid(i *instance, h *approval.Held) v1alpha1.Reason {
+func (snap *snapshot) whyApprovalVoid(i *instance, h *approval.Tracked) v1alpha1.Reason {
 	s := i.statefulPod()
 	pod := i.currentPod()
 	removesReplacement := i.status.next && h.Stage == v1alpha1.StageRemove
@@ -192,7 +192,7 @@ func decisionIDIsUsed(s *v1alpha1.StatefulPod, decision string) bool {
 
 // buildGrant returns the write that records the approval. It counts the grant against the caps and takes the index's lock in the
 // snapshot, so that the next approval of this plan sees both.
-func (snap *snapshot) buildGrant(i *instance, h *approval.Held) Grant {
+func (snap *snapshot) buildGrant(i *instance, h *approval.Tracked) Grant {
 	s := i.grantTarget()
 	if s == nil {
 		s = newStatefulPod(i)

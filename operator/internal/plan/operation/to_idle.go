@@ -152,7 +152,7 @@ func (snap *snapshot) busyBlocks(p *Plan) map[string]bool {
 		}
 	}
 	for place, list := range snap.byIndex {
-		if len(list) > 1 || snap.desired[place].Presence != v1alpha1.Present || statefulpod.Open(list[0]) || statefulpod.ActiveRebuild(list[0]) != nil {
+		if len(list) > 1 || snap.desired[place].Presence != v1alpha1.Present || statefulpod.HasOpenGrant(list[0]) || statefulpod.ActiveRebuild(list[0]) != nil {
 			markBusy(place.set, place.index)
 		}
 	}

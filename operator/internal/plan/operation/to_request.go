@@ -259,9 +259,9 @@ func (snap *snapshot) operationSummary(name string) *acmv1.OperationSummary {
 
 // approvalsToReport returns the approvals that are neither void nor stored as grants. It adds those whose call has an unknown outcome,
 // as long as their grants are open: once a grant is finished, the outcome is known.
-func (snap *snapshot) approvalsToReport(p *Plan) []*approval.Held {
+func (snap *snapshot) approvalsToReport(p *Plan) []*approval.Tracked {
 	open := snap.openDecisions()
-	var list []*approval.Held
+	var list []*approval.Tracked
 	for i := range snap.in.Held {
 		h := &snap.in.Held[i]
 		received := h.Phase == approval.Received && !slices.Contains(p.Void, h.Decision) && !slices.Contains(p.Recorded, h.Decision)
@@ -270,12 +270,12 @@ func (snap *snapshot) approvalsToReport(p *Plan) []*approval.Held {
 			list = append(list, h)
 		}
 	}
-	slices.SortFunc(list, func(a, b *approval.Held) int { return strings.Compare(a.Decision, b.Decision) })
+	slices.SortFunc(list, func(a, b *approval.Tracked) int { return strings.Compare(a.Decision, b.Decision) })
 	return list
 }
 
 // reportApproval returns the request's entry for an approval, and counts the approval against the caps. Call it after planGrants.
-func (snap *snapshot) reportApproval(h *approval.Held) *acmv1.Holding {
+func (snap *snapshot) reportApproval(h *approval.Tracked) *acmv1.Holding {
 	told := &acmv1.Holding{
 		DecisionId: h.Decision, Operation: h.Operation, Type: wireType(h.Type), Stage: wireStage(h.Stage), Set: h.Set, Pod: h.Pod,
 		Index: h.Index, Incarnation: h.Incarnation, OutcomeUnknown: h.Phase == approval.Unknown, ApprovedAt: wireTime(h.At),

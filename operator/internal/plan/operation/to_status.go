@@ -107,7 +107,7 @@ func (snap *snapshot) noteApproval(i *instance) {
 // preconditionsUnder returns the needs that an approval has while its step runs: from the approval in memory, or else from the
 // last decision.
 func (i *instance) preconditionsUnder(decision string) []v1alpha1.Need {
-	for _, h := range []*approval.Held{i.currentSide().approval, i.old.approval} {
+	for _, h := range []*approval.Tracked{i.currentSide().approval, i.old.approval} {
 		if h != nil && h.Decision == decision {
 			return h.Needs
 		}
@@ -162,7 +162,7 @@ func whyPodRefused(i *instance) string {
 	if i.statefulPod() == nil || !i.status.state.InFlight() {
 		return ""
 	}
-	return statefulpod.Refused(i.statefulPod())
+	return statefulpod.CreationRefusal(i.statefulPod())
 }
 
 // markComplete sets the final state of an Operation whose instances have all ended.

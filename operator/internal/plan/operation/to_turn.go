@@ -52,7 +52,7 @@ func (snap *snapshot) nodeToWaitFor(i *instance) string {
 	s := i.statefulPod()
 	request := snap.maintenanceRequestFor(i.indexKey())
 	node, left := turn.Whereabouts(s, i.currentPod())
-	if left || !turn.Stops(request) || request.Node != node || s.Spec.OutOfService {
+	if left || !turn.TakesTurn(request) || request.Node != node || s.Spec.OutOfService {
 		return ""
 	}
 	// A pod that has been down for a while may need another node to recover, and the earlier nodes may wait for just that.
@@ -86,7 +86,7 @@ func (snap *snapshot) turnObstacle(i *instance) v1alpha1.Reason {
 }
 
 // whyTooEarly returns why a valid approval may not be recorded before its node's turn, and whether it is kept meanwhile.
-func (snap *snapshot) whyTooEarly(i *instance, h *approval.Held) (why v1alpha1.Reason, keep bool) {
+func (snap *snapshot) whyTooEarly(i *instance, h *approval.Tracked) (why v1alpha1.Reason, keep bool) {
 	node := snap.nodeToWaitFor(i)
 	if node == "" {
 		return why, false

@@ -38,7 +38,7 @@ func TestCompleteOperationsAreKeptAnHourAndTenATypeAtMost(t *testing.T) {
 	w := completed(12)
 	p := Make(w.Input)
 	require.Equal(t, []string{"db-0-dep-1", "db-0-dep-2"}, names(p.Expired))
-	require.Equal(t, noon.Add(50*time.Minute), p.LookAgain, "the third ended ten minutes ago")
+	require.Equal(t, noon.Add(50*time.Minute), p.RequeueAt, "the third ended ten minutes ago")
 
 	w.Now = noon.Add(55 * time.Minute)
 	require.Len(t, Make(w.Input).Expired, 8)

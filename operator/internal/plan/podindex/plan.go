@@ -25,8 +25,8 @@ type Input struct {
 	Operations []v1alpha1.Operation
 	// Ownerless are Operations of the block's name that nobody owns, as after a restore from a backup.
 	Ownerless []v1alpha1.Operation
-	// Claims are those with the set's label. They matter only for indices that are new or come back.
-	Claims []corev1.PersistentVolumeClaim
+	// PVCs are those with the set's label. They matter only for indices that are new or come back.
+	PVCs []corev1.PersistentVolumeClaim
 	// Set is nil when it is being deleted or gone: then nothing new is reserved.
 	Set *v1alpha1.LiStatefulSet
 	Now time.Time
@@ -48,10 +48,10 @@ type Plan struct {
 	StatusNotBefore time.Time
 	// Expired are complete Operations that were kept long enough, oldest first.
 	Expired []v1alpha1.Operation
-	// LookAgain is when the next complete Operation expires; zero for never.
-	LookAgain time.Time
-	// Turn is true if an absent index waits for the scale-in of another block to end.
-	Turn bool
+	// RequeueAt is when the next complete Operation expires; zero for never.
+	RequeueAt time.Time
+	// WaitsForScaleIn is true if an absent index waits for the scale-in of another block to end.
+	WaitsForScaleIn bool
 }
 
 // Make returns the block's next ledger, and the Operations to create and to delete.
@@ -60,7 +60,7 @@ func Make(in Input) Plan {
 	p := Plan{Ownerless: in.Ownerless, Missing: l.missingOperations()}
 	l.releaseEnded()
 	if in.Set != nil {
-		p.Turn = l.reserveOperations()
+		p.WaitsForScaleIn = l.reserveOperations()
 	}
 	for _, c := range l.newReservations {
 		p.Reserved = append(p.Reserved, ToOperation(in.Index, c))
@@ -68,18 +68,18 @@ func Make(in Input) Plan {
 	p.Status = l.toStatus()
 	p.StatusUrgent = len(l.newReservations) > 0 || l.dropped || p.Status.ObservedGeneration != in.Index.Status.ObservedGeneration
 	p.StatusNotBefore = l.postponedUntil(p.Status)
-	p.Expired, p.LookAgain = l.expiredOperations()
+	p.Expired, p.RequeueAt = l.expiredOperations()
 	return p
 }
 
-// LooksAtWholeSet reports whether the plan depends on other blocks: a set has one open scale-in, and the surplus on a node is
+// NeedsWholeSet reports whether the plan depends on other blocks: a set has one open scale-in, and the surplus on a node is
 // counted over all blocks.
-func LooksAtWholeSet(in Input) bool {
+func NeedsWholeSet(in Input) bool {
 	swaps := in.Set != nil && in.Set.Spec.Disruption != nil && in.Set.Spec.Disruption.NodeGroup == v1alpha1.NodeGroupSwap
 	if swaps && len(in.Index.Spec.Maintenance) > 0 {
 		return true
 	}
-	statefulPods := statefulpod.Newest(in.StatefulPods)
+	statefulPods := statefulpod.NewestByIndex(in.StatefulPods)
 	return slices.ContainsFunc(in.Index.Spec.Indices, func(e v1alpha1.StagedIndex) bool {
 		return e.Presence == v1alpha1.Absent && statefulPods[e.Index] != nil
 	})
@@ -104,8 +104,8 @@ type ledger struct {
 func newLedger(in Input) *ledger {
 	l := &ledger{
 		in:           in,
-		statefulPods: statefulpod.Newest(in.StatefulPods),
-		leftovers:    leftoversByIndex(in.Claims),
+		statefulPods: statefulpod.NewestByIndex(in.StatefulPods),
+		leftovers:    leftoversByIndex(in.PVCs),
 		ops:          map[string]*v1alpha1.Operation{},
 		sequence:     in.Index.Status.Sequence,
 	}

@@ -145,7 +145,7 @@ func TestAShrinkingSetIsTakenDownOneIndexAtATimeFromTheTop(t *testing.T) {
 		w.store(p)
 		again := Make(w.Input)
 		require.Empty(t, again.Reserved, "a second scale-in while one is open")
-		require.Equal(t, len(order) < 4, again.Turn, "more wait for their turn")
+		require.Equal(t, len(order) < 4, again.WaitsForScaleIn, "more wait for their turn")
 		w.StatefulPods = slices.DeleteFunc(w.StatefulPods, func(s v1alpha1.StatefulPod) bool { return s.Name == op.Spec.Instances[0].Pod })
 		w.end(op.Name, v1alpha1.Succeeded)
 	}
@@ -190,7 +190,7 @@ func TestAHigherBlockShrinksFirstAndItsOpenScaleInIsWaitedFor(t *testing.T) {
 	low.Blocks = []v1alpha1.PodIndex{*low.Index, *high.Index}
 	p := Make(low.Input)
 	require.Empty(t, p.Reserved, "256 is higher")
-	require.True(t, p.Turn)
+	require.True(t, p.WaitsForScaleIn)
 
 	high.Blocks = low.Blocks
 	reserved := Make(high.Input)
@@ -200,7 +200,7 @@ func TestAHigherBlockShrinksFirstAndItsOpenScaleInIsWaitedFor(t *testing.T) {
 	low.StatefulPods = low.StatefulPods[:1]
 	p = Make(low.Input)
 	require.Empty(t, p.Reserved, "the other block's scale-in is still claimed")
-	require.True(t, p.Turn)
+	require.True(t, p.WaitsForScaleIn)
 
 	low.Blocks[1].Status.Claims[0].Instances[0].Released = true
 	require.Equal(t, []string{"db-0-in-1 edit  [db-255]"}, told(Make(low.Input).Reserved))
@@ -342,8 +342,8 @@ func TestASetThatIsMadeAgainTakesTheNewestVolumesOfEachIndex(t *testing.T) {
 		return corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{v1alpha1.LabelIndex: index, v1alpha1.LabelIncarnation: incarnation}}}
 	}
 	w := block("db", 0).present("r1", 0, 1)
-	require.True(t, LooksForClaims(w.Input))
-	w.Claims = []corev1.PersistentVolumeClaim{claim("0", "0"), claim("1", "0"), claim("1", "2"), claim("1", "1")}
+	require.True(t, NeedsPVCs(w.Input))
+	w.PVCs = []corev1.PersistentVolumeClaim{claim("0", "0"), claim("1", "0"), claim("1", "2"), claim("1", "1")}
 	p := Make(w.Input)
 	require.Len(t, p.Reserved, 1)
 	require.Equal(t, []string{"db-0", "db-1-i2"}, podsOf(p.Reserved[0]))
@@ -351,7 +351,7 @@ func TestASetThatIsMadeAgainTakesTheNewestVolumesOfEachIndex(t *testing.T) {
 	no := false
 	w.Set.Spec.Retention = &v1alpha1.Retention{Reuse: &no}
 	require.Equal(t, []string{"db-0-i1", "db-1-i3"}, podsOf(Make(w.Input).Reserved[0]), "none of the old ones is wanted")
-	require.False(t, LooksForClaims(w.pods("r1", 0, 1).Input))
+	require.False(t, NeedsPVCs(w.pods("r1", 0, 1).Input))
 }
 
 func TestAnIndexComesBackAsTheStatefulPodThatHasItsData(t *testing.T) {
@@ -373,8 +373,8 @@ func TestAnIndexComesBackAsTheStatefulPodThatHasItsData(t *testing.T) {
 	} {
 		w := block("db", 0).present("r1", 0)
 		w.Index.Status.Incarnations = []v1alpha1.IndexIncarnation{{Index: 0, Incarnation: 3}}
-		require.True(t, LooksForClaims(w.Input), name)
-		w.Claims = c.claims
+		require.True(t, NeedsPVCs(w.Input), name)
+		w.PVCs = c.claims
 		p := Make(w.Input)
 		require.Equal(t, []string{c.want}, podsOf(p.Reserved[0]), name)
 		require.Equal(t, w.Index.Status.Incarnations, p.Status.Incarnations, "%s: the next one is new all the same", name)

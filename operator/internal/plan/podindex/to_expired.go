@@ -67,7 +67,7 @@ func (l *ledger) hasDropped(name string) bool {
 func (l *ledger) operationsWithOpenGrant() map[string]bool {
 	named := map[string]bool{}
 	for i := range l.in.StatefulPods {
-		if p := &l.in.StatefulPods[i]; statefulpod.Open(p) {
+		if p := &l.in.StatefulPods[i]; statefulpod.HasOpenGrant(p) {
 			named[p.Spec.Grant.Operation] = true
 		}
 	}

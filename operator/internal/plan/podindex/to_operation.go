@@ -275,8 +275,8 @@ func leftoversByIndex(pvcs []corev1.PersistentVolumeClaim) map[int32]leftBehind 
 	return all
 }
 
-// LooksForClaims reports whether the block may reserve an index that has no StatefulPod. Its data may then be in existing PVCs.
-func LooksForClaims(in Input) bool {
+// NeedsPVCs reports whether the block may reserve an index that has no StatefulPod. Its data may then be in existing PVCs.
+func NeedsPVCs(in Input) bool {
 	l := newLedger(in)
 	l.releaseEnded()
 	return slices.ContainsFunc(in.Index.Spec.Indices, func(e v1alpha1.StagedIndex) bool {

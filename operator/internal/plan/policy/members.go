@@ -47,8 +47,8 @@ type Sight struct {
 	DataAtRisk []string
 }
 
-// Look is one check of an application's members. Its methods do not change it.
-type Look struct {
+// MemberCheck is one check of an application's members. Its methods do not change it.
+type MemberCheck struct {
 	Sight
 	// Sets are the application's, and StatefulSets all of the namespace.
 	Sets         []v1alpha1.LiStatefulSet
@@ -61,7 +61,7 @@ type Look struct {
 
 // withoutSingleTimeouts returns a copy in which a member that has timed out once keeps its result of the last check. So one slow answer
 // neither makes a member silent nor hides a refusal.
-func (l Look) withoutSingleTimeouts() Look {
+func (l MemberCheck) withoutSingleTimeouts() MemberCheck {
 	before := map[string]v1alpha1.PolicyMember{}
 	for _, m := range l.Before.Members {
 		before[m.Pod] = m
@@ -100,7 +100,7 @@ func definiteProblemsFirst(a, b v1alpha1.PolicyMember) int {
 }
 
 // visibilityProblem returns the reason and the message for the condition MembersVisible if that is False. Otherwise both are empty.
-func (l Look) visibilityProblem() (reason, message string) {
+func (l MemberCheck) visibilityProblem() (reason, message string) {
 	unseen := slices.DeleteFunc(slices.Clone(l.Members), func(m v1alpha1.PolicyMember) bool { return m.Visible })
 	if len(unseen) > 0 {
 		return "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s; %s", len(unseen), len(l.Members), unseen[0].Pod, unseen[0].Message, l.Advice)
@@ -113,7 +113,7 @@ func (l Look) visibilityProblem() (reason, message string) {
 }
 
 // Trouble returns the value of Troubled for the next check.
-func (l Look) Trouble() time.Time {
+func (l MemberCheck) Trouble() time.Time {
 	reason, _ := l.visibilityProblem()
 	switch {
 	case reason == "":
@@ -125,13 +125,13 @@ func (l Look) Trouble() time.Time {
 }
 
 // problemIsUnconfirmed reports whether a problem is too recent to be reported.
-func (l Look) problemIsUnconfirmed() bool {
+func (l MemberCheck) problemIsUnconfirmed() bool {
 	age := l.Now.Sub(l.Trouble())
 	return age < problemDelay || (l.Forbidden && age < forbiddenDelay)
 }
 
 // Status returns the set's status after the check. pods are the set's own.
-func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.LiStatefulSetStatus {
+func (l MemberCheck) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.LiStatefulSetStatus {
 	s := set.Status
 	if l.Silent {
 		return s
@@ -172,7 +172,7 @@ func (l Look) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.Li
 
 // silentMembers returns the set's members that do not answer. If none answers, it returns nil: the login or the port is then more likely at
 // fault than the members.
-func (l Look) silentMembers(set string) []v1alpha1.PolicyMember {
+func (l MemberCheck) silentMembers(set string) []v1alpha1.PolicyMember {
 	own := slices.DeleteFunc(slices.Clone(l.Members), func(m v1alpha1.PolicyMember) bool { return l.SetOf[m.Pod] != set })
 	unseen := slices.DeleteFunc(slices.Clone(own), func(m v1alpha1.PolicyMember) bool { return m.Visible })
 	if len(unseen) == 0 || len(unseen) == len(own) {
@@ -183,7 +183,7 @@ func (l Look) silentMembers(set string) []v1alpha1.PolicyMember {
 
 // secretsToGrant returns the Secrets that the ACM may read. Of those that it asks for, it gets only the ones that a pod uses anyway, or that
 // it had before. The permission outlasts the restart of the only pod.
-func (l Look) secretsToGrant(before []string, pods []corev1.Pod) (names []string) {
+func (l MemberCheck) secretsToGrant(before []string, pods []corev1.Pod) (names []string) {
 	for _, name := range l.Secrets {
 		if slices.Contains(before, name) || slices.ContainsFunc(pods, func(p corev1.Pod) bool { return connection.Uses(&p.Spec, name) }) {
 			names = append(names, name)
@@ -196,7 +196,7 @@ func (l Look) secretsToGrant(before []string, pods []corev1.Pod) (names []string
 }
 
 // Again returns the delay before the next check. Each check logs in to every member.
-func (l Look) Again() time.Duration {
+func (l MemberCheck) Again() time.Duration {
 	switch {
 	case l.Silent:
 		return 5 * time.Second
@@ -212,7 +212,7 @@ func (l Look) Again() time.Duration {
 
 // membersOutsideMessage returns a message about members that run in a StatefulSet outside the application, or "". A member that fits no
 // StatefulSet of the namespace runs elsewhere, and is not reported.
-func (l Look) membersOutsideMessage() string {
+func (l MemberCheck) membersOutsideMessage() string {
 	var own, others []metav1.PartialObjectMetadata
 	for _, s := range l.StatefulSets {
 		if slices.ContainsFunc(l.Sets, func(set v1alpha1.LiStatefulSet) bool { return set.Name == s.Name }) {

@@ -18,12 +18,12 @@ var (
 	refuses = Sight{Asks: true, Members: []v1alpha1.PolicyMember{{Pod: "db-0", Message: "wrong password"}}, Advice: "write this"}
 )
 
-func lookAtDB() Look {
-	return Look{Sets: []v1alpha1.LiStatefulSet{{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}}}, Now: time.Unix(1e9, 0)}
+func lookAtDB() MemberCheck {
+	return MemberCheck{Sets: []v1alpha1.LiStatefulSet{{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}}}, Now: time.Unix(1e9, 0)}
 }
 
 // after takes the next look when it is due, and words the condition.
-func (l *Look) after(s Sight) string {
+func (l *MemberCheck) after(s Sight) string {
 	l.Now, l.Troubled, l.Before, l.Sight = l.Now.Add(l.Again()), l.Trouble(), l.Sight, s
 	set := &l.Sets[0]
 	set.Status = l.Status(set, nil)
@@ -97,12 +97,12 @@ func TestAGrantGetsTime(t *testing.T) {
 func TestOnlySecretsOfThePodsAreGranted(t *testing.T) {
 	from := corev1.EnvFromSource{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "own"}}}
 	pods := []corev1.Pod{{Spec: corev1.PodSpec{Containers: []corev1.Container{{EnvFrom: []corev1.EnvFromSource{from}}}}}}
-	l, own := Look{Sight: answers}, []string{"own"}
+	l, own := MemberCheck{Sight: answers}, []string{"own"}
 	require.Empty(t, l.secretsToGrant(own, pods), "the ACM wants it no more")
 	l.Secrets = []string{"foreign", "own"}
 	require.Equal(t, own, l.secretsToGrant(nil, pods))
-	require.Equal(t, own, Look{Sight: Sight{Asks: true}}.secretsToGrant(own, nil), "the only pod restarts")
-	require.Empty(t, Look{}.secretsToGrant(own, pods), "another policy decides")
+	require.Equal(t, own, MemberCheck{Sight: Sight{Asks: true}}.secretsToGrant(own, nil), "the only pod restarts")
+	require.Empty(t, MemberCheck{}.secretsToGrant(own, pods), "another policy decides")
 	l.Secrets = strings.Split("abcdefghijklmnopq", "")
 	require.Equal(t, l.Secrets[:maxSecrets], l.secretsToGrant(l.Secrets, nil))
 }

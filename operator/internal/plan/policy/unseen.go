@@ -14,7 +14,7 @@ const maxDataAtRisk = 256
 
 // nextUnseenState returns the set's next unseenSince and dataAtRisk. They are in the status so that they outlast the operator and the ACM.
 // The transition time of MembersVisible would not do: one silent member makes that condition False too.
-func (l Look) nextUnseenState(before *v1alpha1.LiStatefulSetStatus) (since *metav1.Time, dataAtRisk []string) {
+func (l MemberCheck) nextUnseenState(before *v1alpha1.LiStatefulSetStatus) (since *metav1.Time, dataAtRisk []string) {
 	if !l.Asks {
 		return nil, nil
 	}
@@ -34,7 +34,7 @@ func (l Look) nextUnseenState(before *v1alpha1.LiStatefulSetStatus) (since *meta
 }
 
 // dataAtRisk returns the pods whose data is at risk. A pod stays listed until its member is visible and reports no risk.
-func (l Look) dataAtRisk(before []string) []string {
+func (l MemberCheck) dataAtRisk(before []string) []string {
 	pods := slices.Clone(l.DataAtRisk)
 	for _, pod := range before {
 		visible := slices.ContainsFunc(l.Members, func(m v1alpha1.PolicyMember) bool { return m.Pod == pod && m.Visible })

@@ -12,7 +12,7 @@ func TestUnseenSince(t *testing.T) {
 	blind := seeing("", late, late)
 	blind.NoneSeen = true
 	// blinded returns a Look whose set has been unseen for a while, and since when.
-	blinded := func(t *testing.T) (*Look, time.Time) {
+	blinded := func(t *testing.T) (*MemberCheck, time.Time) {
 		l := lookAtDB()
 		l.after(blind)
 		require.Nil(t, l.Sets[0].Status.UnseenSince, "one reconcile is no news")
@@ -21,10 +21,10 @@ func TestUnseenSince(t *testing.T) {
 		}
 		return &l, l.Sets[0].Status.UnseenSince.Time
 	}
-	for name, then := range map[string]func(*Look){
-		"the ACM restarts":      func(l *Look) { l.after(Sight{Silent: true}) },
-		"the operator restarts": func(l *Look) { *l = Look{Sets: l.Sets, Now: l.Now} },
-		"no pod is Ready":       func(l *Look) { l.after(Sight{Asks: true, NoneSeen: true}) },
+	for name, then := range map[string]func(*MemberCheck){
+		"the ACM restarts":      func(l *MemberCheck) { l.after(Sight{Silent: true}) },
+		"the operator restarts": func(l *MemberCheck) { *l = MemberCheck{Sets: l.Sets, Now: l.Now} },
+		"no pod is Ready":       func(l *MemberCheck) { l.after(Sight{Asks: true, NoneSeen: true}) },
 	} {
 		t.Run("stays while "+name, func(t *testing.T) {
 			l, since := blinded(t)

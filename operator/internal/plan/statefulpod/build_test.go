@@ -47,7 +47,7 @@ func (l *look) claim(name string, change ...func(*corev1.PersistentVolumeClaim))
 	for _, f := range change {
 		f(&c)
 	}
-	l.Claims = append(l.Claims, c)
+	l.PVCs = append(l.PVCs, c)
 	return l
 }
 
@@ -120,7 +120,7 @@ func (l *look) repair() *look {
 }
 
 func (l *look) approval(phase approval.Phase, left time.Duration) *look {
-	l.Approval = &approval.Held{Approval: approval.Approval{Decision: "d1", Deadline: noon.Add(left)}, Phase: phase}
+	l.Approval = &approval.Tracked{Approval: approval.Approval{Decision: "d1", Deadline: noon.Add(left)}, Phase: phase}
 	return l
 }
 

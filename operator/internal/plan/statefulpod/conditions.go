@@ -85,9 +85,9 @@ func NeedsToRejoin(spod *v1alpha1.StatefulPod) bool {
 	return spod.Spec.AskedToLeave != "" && spod.Spec.State == v1alpha1.Running && c != nil && c.Reason == reasonCrashes
 }
 
-// TerminatingClaims returns the status message about PVCs that are being deleted, or "" if there are none. Their data is
+// TerminatingPVCs returns the status message about PVCs that are being deleted, or "" if there are none. Their data is
 // lost when the Pod stops.
-func TerminatingClaims(spod *v1alpha1.StatefulPod) string {
+func TerminatingPVCs(spod *v1alpha1.StatefulPod) string {
 	c := meta.FindStatusCondition(spod.Status.Conditions, v1alpha1.ConditionClaimsReady)
 	if c == nil || c.Status == metav1.ConditionTrue || c.Reason != reasonPVCsWaiting {
 		return ""
@@ -141,7 +141,7 @@ func describePodLoss(in Input, pod *corev1.Pod) string {
 // grantRemovesPod reports whether an open grant deletes or updates the Pod with this UID, or has done so.
 func grantRemovesPod(spod *v1alpha1.StatefulPod, uid string) bool {
 	g := openOwnGrant(spod)
-	return Removing(g) && g.Stage != v1alpha1.StageDrain && g.PodUID == uid
+	return GrantDisruptsPod(g) && g.Stage != v1alpha1.StageDrain && g.PodUID == uid
 }
 
 // stopReasonSuffix returns ": " and the reason that Kubernetes gives for stopping the Pod, or "" if it gives none.

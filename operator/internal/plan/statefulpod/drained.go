@@ -14,7 +14,7 @@ const UsualMove = 20 * time.Second
 
 // Drained reports whether the StatefulPod has the open grant of a disruption.
 func Drained(spod *v1alpha1.StatefulPod) bool {
-	return Open(spod) && spod.Spec.Grant.Type == v1alpha1.Disrupt
+	return HasOpenGrant(spod) && spod.Spec.Grant.Type == v1alpha1.Disrupt
 }
 
 // StartsNormally reports whether nothing is known to keep a new Pod from becoming Ready. The Pod is nil until it is created.

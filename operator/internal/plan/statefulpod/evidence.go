@@ -22,18 +22,18 @@ func Owned(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	return pod != nil && metav1.IsControlledBy(pod, spod)
 }
 
-// Own returns the grant for the StatefulPod's own Pod and PVCs, or nil. A grant that only locks the index for a swap's
+// OwnGrant returns the grant for the StatefulPod's own Pod and PVCs, or nil. A grant that only locks the index for a swap's
 // replacement does not count.
-func Own(spod *v1alpha1.StatefulPod) *v1alpha1.Grant {
+func OwnGrant(spod *v1alpha1.StatefulPod) *v1alpha1.Grant {
 	if g := spod.Spec.Grant; g != nil && g.Replacement == "" {
 		return g
 	}
 	return nil
 }
 
-// Open reports whether the StatefulPod has an unfinished grant: one that is in flight, or waits to be acted on. A grant that only
+// HasOpenGrant reports whether the StatefulPod has an unfinished grant: one that is in flight, or waits to be acted on. A grant that only
 // locks the index is open until it is revoked.
-func Open(spod *v1alpha1.StatefulPod) bool {
+func HasOpenGrant(spod *v1alpha1.StatefulPod) bool {
 	g := spod.Spec.Grant
 	return g != nil && spod.Status.Finished != g.Decision
 }
@@ -54,7 +54,7 @@ const (
 // EvidenceOf returns whether the StatefulPod's grant was acted on; pod is the owned Pod or nil. Without a grant of its own, or
 // with a finished one, it returns Acted.
 func EvidenceOf(spod *v1alpha1.StatefulPod, pod *corev1.Pod) Evidence {
-	g := Own(spod)
+	g := OwnGrant(spod)
 	if g == nil || spod.Status.Finished == g.Decision {
 		return Acted
 	}
@@ -100,19 +100,19 @@ func isLostPredecessor(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	return string(pod.UID) == spod.Status.PodUID && (pod.DeletionTimestamp != nil || Terminal(pod))
 }
 
-// Removing reports whether the grant costs availability: it deletes a pod, takes it out of service, or restarts it.
-func Removing(g *v1alpha1.Grant) bool {
+// GrantDisruptsPod reports whether the grant costs availability: it deletes a pod, takes it out of service, or restarts it.
+func GrantDisruptsPod(g *v1alpha1.Grant) bool {
 	return g != nil && (g.Stage == v1alpha1.StageRemove || g.Stage == v1alpha1.StageUpdate || g.Stage == v1alpha1.StageDrain)
 }
 
-// Updates reports whether an open grant updates this Pod in place, and the Pod does not run the approved revision yet.
-func Updates(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
+// UpdatesInPlace reports whether an open grant updates this Pod in place, and the Pod does not run the approved revision yet.
+func UpdatesInPlace(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	g := openOwnGrant(spod)
 	return g != nil && g.Stage == v1alpha1.StageUpdate && pod != nil && string(pod.UID) == g.PodUID && !AtApproved(spod, pod)
 }
 
-// DeletesClaims reports whether an open grant deletes the StatefulPod's PVCs.
-func DeletesClaims(spod *v1alpha1.StatefulPod) bool {
+// DeletesPVCs reports whether an open grant deletes the StatefulPod's PVCs.
+func DeletesPVCs(spod *v1alpha1.StatefulPod) bool {
 	g := openOwnGrant(spod)
 	return g != nil && g.Stage == v1alpha1.StageRelease
 }
@@ -187,7 +187,7 @@ func pendingInPlaceUpdate(spod *v1alpha1.StatefulPod, pod *corev1.Pod, now time.
 	if !updatesThisPod || !AtApproved(spod, pod) {
 		return "", 0
 	}
-	return inplace.Behind(pod, now)
+	return inplace.PendingChange(pod, now)
 }
 
 func unavailableBecause(message string) Availability { return Availability{Message: message} }
@@ -195,7 +195,7 @@ func unavailableBecause(message string) Availability { return Availability{Messa
 // effectiveSpec returns the approved state, ignoring a grant that was not acted on yet.
 func effectiveSpec(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (revision, restart string, state v1alpha1.ApprovedState) {
 	s := &spod.Spec
-	if g := Own(spod); g != nil && g.Previous != nil && EvidenceOf(spod, pod) != Acted {
+	if g := OwnGrant(spod); g != nil && g.Previous != nil && EvidenceOf(spod, pod) != Acted {
 		return g.Previous.Revision, g.Previous.Restart, g.Previous.State
 	}
 	return s.Revision, s.Restart, s.State
@@ -235,7 +235,7 @@ func ReportsReady(pod *corev1.Pod) bool {
 // notReadyReason returns the most specific reason in the Pod's status why it is not Ready.
 func notReadyReason(pod *corev1.Pod, ready *corev1.PodCondition) string {
 	if Terminal(pod) {
-		return "its Pod has ended: " + EndOf(pod)
+		return "its Pod has ended: " + DescribePodEnd(pod)
 	}
 	for _, list := range [][]corev1.ContainerStatus{pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses} {
 		for i := range list {
@@ -304,8 +304,8 @@ func hasCrashingContainer(pod *corev1.Pod) bool {
 	return false
 }
 
-// Newest maps each index to its StatefulPod with the highest replacement number.
-func Newest(statefulPods []v1alpha1.StatefulPod) map[int32]*v1alpha1.StatefulPod {
+// NewestByIndex maps each index to its StatefulPod with the highest replacement number.
+func NewestByIndex(statefulPods []v1alpha1.StatefulPod) map[int32]*v1alpha1.StatefulPod {
 	byIndex := make(map[int32]*v1alpha1.StatefulPod, len(statefulPods))
 	for i := range statefulPods {
 		p := &statefulPods[i]

@@ -89,8 +89,8 @@ func TestEvidenceIsReadFromThePodForEachStage(t *testing.T) {
 func TestALockForTheOtherStatefulPodLeavesTheStatefulPodToItself(t *testing.T) {
 	l := statefulPod().granted(v1alpha1.SwapPods, "").stage(v1alpha1.StageAdd)
 	l.StatefulPod.Spec.Grant.Replacement = "db-0-i1"
-	require.Nil(t, Own(l.StatefulPod))
-	require.True(t, Open(l.StatefulPod), "the index stays locked")
+	require.Nil(t, OwnGrant(l.StatefulPod))
+	require.True(t, HasOpenGrant(l.StatefulPod), "the index stays locked")
 	p := Make(l.unapproved().Input)
 	require.Equal(t, CreatePod, p.Verb, "its lost Pod is put back without asking")
 	require.Empty(t, p.Decision)
@@ -107,9 +107,9 @@ func TestTheStagesThatCostAvailability(t *testing.T) {
 		v1alpha1.StageAdd: false, v1alpha1.StageDrain: true, v1alpha1.StageUpdate: true, v1alpha1.StageRemove: true, v1alpha1.StageRelease: false,
 	}
 	for stage, want := range costs {
-		require.Equal(t, want, Removing(&v1alpha1.Grant{Stage: stage}), stage)
+		require.Equal(t, want, GrantDisruptsPod(&v1alpha1.Grant{Stage: stage}), stage)
 	}
-	require.False(t, Removing(nil))
+	require.False(t, GrantDisruptsPod(nil))
 }
 
 func TestAnOutOfServicePodIsNotAvailableAndNotDown(t *testing.T) {

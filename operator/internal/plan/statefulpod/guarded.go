@@ -23,7 +23,7 @@ func planOnlyDeletes(in Input, p *Plan) {
 	switch {
 	case p.Verb != Nothing, p.Impossible != "":
 	// A PVC deletion whose approval is no longer usable is abandoned, even if the Pod has been recreated.
-	case in.Pod == nil, DeletesClaims(in.StatefulPod) && !approvalIsUsable(in):
+	case in.Pod == nil, DeletesPVCs(in.StatefulPod) && !approvalIsUsable(in):
 		planPVCDeletion(in, p)
 	case Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && awaitsAct(in):
 		actOnGrant(in, p)

@@ -78,7 +78,7 @@ func TestALostPodComesBackOnlyAsApprovedWhereTheSetWantsThat(t *testing.T) {
 	l := asks(statefulPod().claims("data"))
 	p := Make(l.Input)
 	require.Equal(t, Nothing, p.Verb)
-	require.Empty(t, p.CreateClaims)
+	require.Empty(t, p.CreatePVCs)
 	lost := condition(p, v1alpha1.ConditionPodLost)
 	require.Equal(t, metav1.ConditionTrue, lost.Status, "also when nobody noted that there was one")
 	require.Equal(t, "AwaitsApproval", lost.Reason)

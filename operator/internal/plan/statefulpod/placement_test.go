@@ -98,7 +98,7 @@ func TestAvoidNodes(t *testing.T) {
 			l.Revision.Spec.Template.Raw = []byte(template)
 		}
 		made := Make(l.Input).Pod
-		require.False(t, Selects(made, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}))
+		require.False(t, PodSelectsNode(made, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}))
 		l.pod("u1", "r1", func(p *corev1.Pod) { p.Spec = made.Spec }, pendingPod)
 		return l.Input
 	}
@@ -109,20 +109,20 @@ func TestAvoidNodes(t *testing.T) {
 	})
 	t.Run("it need not be avoided anymore", func(t *testing.T) {
 		in := waiting(t, "")
-		in.Unavoided = []string{"n1"}
+		in.NodesWithoutRule = []string{"n1"}
 		require.Equal(t, ClearPod, Make(in).Verb)
 		in.Pod = nil
 		require.Nil(t, Make(in).Pod.Spec.Affinity.NodeAffinity)
 	})
 	t.Run("a node has taken the Pod", func(t *testing.T) {
 		in := waiting(t, "")
-		in.Unavoided, in.Pod.Spec.NodeName = []string{"n1"}, "n2"
+		in.NodesWithoutRule, in.Pod.Spec.NodeName = []string{"n1"}, "n2"
 		require.Equal(t, Nothing, Make(in).Verb)
 	})
 	t.Run("the template avoids it too", func(t *testing.T) {
 		in := waiting(t, `{"spec": {"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
 			{"matchFields": [{"key": "metadata.name", "operator": "NotIn", "values": ["n1"]}]}]}}}}}`)
-		in.Unavoided = []string{"n1"}
+		in.NodesWithoutRule = []string{"n1"}
 		require.Equal(t, Nothing, Make(in).Verb, "a new Pod would be the same")
 	})
 }

@@ -31,8 +31,8 @@ type Input struct {
 	Admitted *corev1.Pod
 	// Pod of the StatefulPod's name, whoever owns it; nil when there is none.
 	Pod *corev1.Pod
-	// Claims are the existing PVCs that have one of the StatefulPod's PVC names.
-	Claims []corev1.PersistentVolumeClaim
+	// PVCs are the existing PVCs that have one of the StatefulPod's PVC names.
+	PVCs []corev1.PersistentVolumeClaim
 	// Siblings are the other StatefulPods of the index, and SiblingPods their Pods. They are read only if a Pod
 	// is missing or PVCs are deleted.
 	Siblings    []v1alpha1.StatefulPod
@@ -45,9 +45,9 @@ type Input struct {
 	Evictable bool
 	// NodeGone: there is proof that nothing runs anymore on the node that the Pod is on, or was on last.
 	NodeGone bool
-	// Unavoided are those of the StatefulPod's AvoidNodes that a new Pod needs no affinity rule for: the node repels the Pod
+	// NodesWithoutRule are those of the StatefulPod's AvoidNodes that a new Pod needs no affinity rule for: the node repels the Pod
 	// by itself, or the Pod may return to it.
-	Unavoided []string
+	NodesWithoutRule []string
 	// Reach says where the StatefulPod's volumes can be used; nil if they were not read.
 	Reach *Reach
 	// Volumes are the existing PVs of RebuildVolumeNames. They are read only for a rebuild. The map is nil if the operator may not read PVs.
@@ -57,7 +57,7 @@ type Input struct {
 	// Session is the current leadership term.
 	Session string
 	// Approval of the grant's decision in this leadership term; nil when it has none.
-	Approval *approval.Held
+	Approval *approval.Tracked
 	// LastError is the last refusal by the API server to create the Pod or a PVC; empty when there was none.
 	LastError string
 	// Impossible is the API server's refusal, in this reconcile, to update the Pod in place.
@@ -106,17 +106,17 @@ const (
 	UpdatePod Verb = "update"
 	// ResizePod changes cpu and memory of its containers.
 	ResizePod Verb = "resize"
-	// DeleteClaims deletes PVCs, as approved.
-	DeleteClaims Verb = "release"
-	// AbandonClaimDeletion annotates PVCs, so that a delete that may still be in flight fails its precondition.
-	AbandonClaimDeletion Verb = "abandon-release"
-	// DeleteClaimsAndPod deletes the old PVCs of a rebuild and then the Pod, as approved.
-	DeleteClaimsAndPod Verb = "rebuild"
-	// DiscardClaims deletes the new PVCs of a canceled rebuild.
-	DiscardClaims Verb = "discard-claim"
+	// DeletePVCs deletes PVCs, as approved.
+	DeletePVCs Verb = "release"
+	// AbandonPVCDeletion annotates PVCs, so that a delete that may still be in flight fails its precondition.
+	AbandonPVCDeletion Verb = "abandon-release"
+	// DeletePVCsAndPod deletes the old PVCs of a rebuild and then the Pod, as approved.
+	DeletePVCsAndPod Verb = "rebuild"
+	// DiscardPVCs deletes the new PVCs of a canceled rebuild.
+	DiscardPVCs Verb = "discard-claim"
 	// ChangeVolume and ChangePVC patch a PV and a PVC of a rebuild.
 	ChangeVolume Verb = "change-volume"
-	ChangeClaim  Verb = "change-claim"
+	ChangePVC    Verb = "change-claim"
 )
 
 // Object is a Kubernetes API object.
@@ -130,15 +130,15 @@ type Plan struct {
 	Verb Verb
 	// Decision is the approval that the write needs; empty if it needs none, or continues a step that has begun.
 	Decision string
-	// CreateClaims are the PVCs to create before any other write.
-	CreateClaims []*corev1.PersistentVolumeClaim
-	// GrowClaims are existing PVCs with their new size. If the API server refuses one, the rest of the plan goes on.
-	GrowClaims []*corev1.PersistentVolumeClaim
-	// FilledClaims are PVCs that now have the index's data. That is recorded on them before the pod counts as having been available,
+	// CreatePVCs are the PVCs to create before any other write.
+	CreatePVCs []*corev1.PersistentVolumeClaim
+	// GrowPVCs are existing PVCs with their new size. If the API server refuses one, the rest of the plan goes on.
+	GrowPVCs []*corev1.PersistentVolumeClaim
+	// FilledPVCs are PVCs that now have the index's data. That is recorded on them before the pod counts as having been available,
 	// because the PVCs that had the data before may be deleted from then on.
-	FilledClaims []*corev1.PersistentVolumeClaim
-	// Claims are the PVCs to delete or annotate, for the verbs that do so.
-	Claims []*corev1.PersistentVolumeClaim
+	FilledPVCs []*corev1.PersistentVolumeClaim
+	// PVCs are the PVCs to delete or annotate, for the verbs that do so.
+	PVCs []*corev1.PersistentVolumeClaim
 	// From is the PV or PVC to patch as it was read, and To as it is to become.
 	From, To Object
 	// Rebuild is the next status of an active rebuild.
@@ -217,9 +217,9 @@ func planNextWrite(in Input, p *Plan) {
 // planPVCs plans to create and resize the PVCs of a pod that should run.
 func planPVCs(in Input, p *Plan) {
 	c := comparePVCs(in)
-	p.GrowClaims = c.toResize
+	p.GrowPVCs = c.toResize
 	if podIsAvailable(in) {
-		p.FilledClaims = c.filling
+		p.FilledPVCs = c.filling
 	}
 	if c.resizeMessage != "" {
 		requeueAfter(p, in.Growth.Until.Sub(in.Now))
@@ -229,7 +229,7 @@ func planPVCs(in Input, p *Plan) {
 		}
 	}
 	if in.Pod == nil || isUnscheduled(in.Pod) {
-		p.CreateClaims = c.toCreate
+		p.CreatePVCs = c.toCreate
 		if c.waitMessage != "" {
 			p.waitAndRetry(c.waitMessage)
 		}
@@ -287,8 +287,8 @@ func isUnscheduled(pod *corev1.Pod) bool {
 
 // openOwnGrant returns the StatefulPod's own grant while that is open, or nil.
 func openOwnGrant(spod *v1alpha1.StatefulPod) *v1alpha1.Grant {
-	if Open(spod) {
-		return Own(spod)
+	if HasOpenGrant(spod) {
+		return OwnGrant(spod)
 	}
 	return nil
 }

@@ -67,12 +67,12 @@ func deleting(c *corev1.PersistentVolumeClaim) { c.DeletionTimestamp = &metav1.T
 func TestAPendingPodWhoseClaimIsMissingGetsItMade(t *testing.T) {
 	p := Make(statefulPod().claims("data", "log").claim("log-db-0").pod("u1", "r1", pendingPod).Input)
 	require.Equal(t, Nothing, p.Verb)
-	require.Len(t, p.CreateClaims, 1)
-	require.Equal(t, "data-db-0", p.CreateClaims[0].Name)
-	require.Empty(t, p.CreateClaims[0].OwnerReferences, "claims outlive what they are for")
+	require.Len(t, p.CreatePVCs, 1)
+	require.Equal(t, "data-db-0", p.CreatePVCs[0].Name)
+	require.Empty(t, p.CreatePVCs[0].OwnerReferences, "claims outlive what they are for")
 
 	running := Make(statefulPod().claims("data").pod("u1", "r1").Input)
-	require.Empty(t, running.CreateClaims, "a Pod that runs has its volume")
+	require.Empty(t, running.CreatePVCs, "a Pod that runs has its volume")
 }
 
 func TestTheWaitForAClaimSaysWhichAndWhatEndsIt(t *testing.T) {
@@ -83,8 +83,8 @@ func TestTheWaitForAClaimSaysWhichAndWhatEndsIt(t *testing.T) {
 }
 
 func TestClaimsAreMadeForAScaleOutOnlyUnderItsApproval(t *testing.T) {
-	require.Len(t, Make(statefulPod().claims("data").granted(v1alpha1.ScaleOut, "").Input).CreateClaims, 1)
-	require.Empty(t, Make(statefulPod().claims("data").granted(v1alpha1.ScaleOut, "").session("s2").Input).CreateClaims)
+	require.Len(t, Make(statefulPod().claims("data").granted(v1alpha1.ScaleOut, "").Input).CreatePVCs, 1)
+	require.Empty(t, Make(statefulPod().claims("data").granted(v1alpha1.ScaleOut, "").session("s2").Input).CreatePVCs)
 }
 
 func TestThePodCarriesItsIdentity(t *testing.T) {

@@ -103,17 +103,17 @@ func TestNoPodThatRunsIsTouchedWithoutAnApprovalThatHoldsNow(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		l := drawn(t)
 		p := Make(l.Input)
-		g := Own(l.StatefulPod)
+		g := OwnGrant(l.StatefulPod)
 		switch p.Verb {
 		case DeletePod, TakeOutOfService, UpdatePod:
-			require.True(t, Open(l.StatefulPod) && Removing(g))
+			require.True(t, HasOpenGrant(l.StatefulPod) && GrantDisruptsPod(g))
 			require.Equal(t, "s1", l.Session)
 			require.Equal(t, g.PodUID, string(l.Pod.UID))
 			require.True(t, Owned(l.StatefulPod, l.Pod))
 			require.NotNil(t, l.Approval)
 			require.False(t, l.Approval.Expired(l.Now))
 			require.Equal(t, "d1", p.Decision)
-		case DeleteClaims:
+		case DeletePVCs:
 			require.Equal(t, v1alpha1.StageRelease, g.Stage)
 			require.Nil(t, l.Pod)
 			require.False(t, l.Retained)
@@ -144,23 +144,23 @@ func TestAStatusThatWasStoredIsNotWrittenAgain(t *testing.T) {
 
 // done is the input after the API server has carried out the plan.
 func (l *look) done(p Plan) {
-	if p.Decision != "" && p.Verb != Abandon && p.Verb != AbandonClaimDeletion {
+	if p.Decision != "" && p.Verb != Abandon && p.Verb != AbandonPVCDeletion {
 		l.Approval.Phase = approval.Acted
 	}
-	for _, c := range p.CreateClaims {
-		l.Claims = append(l.Claims, *c)
+	for _, c := range p.CreatePVCs {
+		l.PVCs = append(l.PVCs, *c)
 	}
-	for _, c := range p.FilledClaims {
-		for i := range l.Claims {
-			if l.Claims[i].Name == c.Name {
-				l.Claims[i].Annotations = nil
+	for _, c := range p.FilledPVCs {
+		for i := range l.PVCs {
+			if l.PVCs[i].Name == c.Name {
+				l.PVCs[i].Annotations = nil
 			}
 		}
 	}
-	for _, c := range p.GrowClaims {
-		for i := range l.Claims {
-			if l.Claims[i].Name == c.Name {
-				l.Claims[i] = *c
+	for _, c := range p.GrowPVCs {
+		for i := range l.PVCs {
+			if l.PVCs[i].Name == c.Name {
+				l.PVCs[i] = *c
 			}
 		}
 	}
@@ -175,13 +175,13 @@ func (l *look) done(p Plan) {
 		marked(p.Decision)(l.Pod)
 	case TakeOutOfService, ServePod, UpdatePod, ResizePod, ForgetParameters:
 		l.Pod = p.Pod
-	case DeleteClaims:
-		for i := range l.Claims {
-			l.Claims[i].DeletionTimestamp = &metav1.Time{Time: noon}
+	case DeletePVCs:
+		for i := range l.PVCs {
+			l.PVCs[i].DeletionTimestamp = &metav1.Time{Time: noon}
 		}
-	case AbandonClaimDeletion:
-		for i := range l.Claims {
-			l.Claims[i].Annotations = map[string]string{v1alpha1.AnnotationAbandoned: p.Decision}
+	case AbandonPVCDeletion:
+		for i := range l.PVCs {
+			l.PVCs[i].Annotations = map[string]string{v1alpha1.AnnotationAbandoned: p.Decision}
 		}
 	}
 	if p.WriteStatus {
@@ -195,7 +195,7 @@ func TestWhatWasDoneIsNotDoneAgainAndThereIsAnEndToIt(t *testing.T) {
 		var last Plan
 		for range 8 {
 			p := Make(l.Input)
-			if p.Verb == Nothing && len(p.CreateClaims)+len(p.GrowClaims)+len(p.FilledClaims) == 0 && !p.WriteStatus {
+			if p.Verb == Nothing && len(p.CreatePVCs)+len(p.GrowPVCs)+len(p.FilledPVCs) == 0 && !p.WriteStatus {
 				return
 			}
 			if p.Verb != Nothing && p.Verb != UpdatePod {

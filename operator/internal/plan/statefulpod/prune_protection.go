@@ -22,9 +22,9 @@ var argoOptions = []struct{ annotation, option string }{
 // fluxPrune does the same for Flux, which prunes only what it has applied: a PVC that somebody has put into Git.
 const fluxPrune = "kustomize.toolkit.fluxcd.io/prune"
 
-// Keep annotates a PVC so that Argo CD and Flux do not delete it, and reports whether an annotation was missing. It keeps a value
+// ProtectFromPruning annotates a PVC so that Argo CD and Flux do not delete it, and reports whether an annotation was missing. It keeps a value
 // that somebody else has set for an option, such as Prune=confirm.
-func Keep(pvc metav1.Object) (changed bool) {
+func ProtectFromPruning(pvc metav1.Object) (changed bool) {
 	annotations := pvc.GetAnnotations()
 	if annotations == nil {
 		annotations = map[string]string{}

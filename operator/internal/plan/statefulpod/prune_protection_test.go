@@ -16,18 +16,18 @@ func TestANewClaimIsMarkedSoThatNobodyPrunesIt(t *testing.T) {
 	l.StatefulPod.Spec.Claims[0].Labels = map[string]string{"app.kubernetes.io/instance": "shop"}
 	l.StatefulPod.Spec.Claims[0].Annotations = map[string]string{"argocd.argoproj.io/sync-options": "Prune=confirm, Validate=false"}
 	p := Make(l.Input)
-	require.Len(t, p.CreateClaims, 1)
-	require.Equal(t, "shop", p.CreateClaims[0].Labels["app.kubernetes.io/instance"])
+	require.Len(t, p.CreatePVCs, 1)
+	require.Equal(t, "shop", p.CreatePVCs[0].Labels["app.kubernetes.io/instance"])
 	require.Equal(t, map[string]string{
 		"argocd.argoproj.io/sync-options":    "Prune=confirm, Validate=false,Delete=false",
 		"argocd.argoproj.io/compare-options": "IgnoreExtraneous",
 		"kustomize.toolkit.fluxcd.io/prune":  "disabled",
-	}, p.CreateClaims[0].Annotations)
+	}, p.CreatePVCs[0].Annotations)
 	require.Len(t, l.StatefulPod.Spec.Claims[0].Annotations, 1, "the template stays as it is")
-	require.False(t, Keep(p.CreateClaims[0]))
+	require.False(t, ProtectFromPruning(p.CreatePVCs[0]))
 
 	plain := &corev1.PersistentVolumeClaim{}
-	require.True(t, Keep(plain))
+	require.True(t, ProtectFromPruning(plain))
 	require.Equal(t, "Prune=false,Delete=false", plain.Annotations["argocd.argoproj.io/sync-options"])
 }
 

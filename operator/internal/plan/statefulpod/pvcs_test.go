@@ -47,12 +47,12 @@ func TestAClaimOnlyGrowsAndAStaleSmallerSizeTouchesNothing(t *testing.T) {
 		require.Equal(t, Nothing, p.Verb, name)
 		require.True(t, p.Status.Available, name)
 		if c.grown == "" {
-			require.Empty(t, p.GrowClaims, name)
+			require.Empty(t, p.GrowPVCs, name)
 			require.Equal(t, metav1.ConditionTrue, condition(p, v1alpha1.ConditionClaimsReady).Status, name)
 			continue
 		}
-		require.Len(t, p.GrowClaims, 1, name)
-		require.Equal(t, c.grown, p.GrowClaims[0].Spec.Resources.Requests.Storage().String(), name)
+		require.Len(t, p.GrowPVCs, 1, name)
+		require.Equal(t, c.grown, p.GrowPVCs[0].Spec.Resources.Requests.Storage().String(), name)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestAClaimThatGrowsSaysWhatItWaitsFor(t *testing.T) {
 			"PVC data-db-0 has 10Gi of 20Gi: the file system grows when the volume is mounted next; if that does not happen by itself, the pod restarts with an approval", 0},
 	} {
 		p := Make(statefulPod().wants("data", "20Gi").claim("data-db-0", c.change...).pod("u1", "r1").Input)
-		require.Len(t, p.GrowClaims, c.grows, name)
+		require.Len(t, p.GrowPVCs, c.grows, name)
 		ready := condition(p, v1alpha1.ConditionClaimsReady)
 		require.Equal(t, metav1.ConditionFalse, ready.Status, name)
 		require.Equal(t, c.want, ready.Message, name)
@@ -94,12 +94,12 @@ func TestAClaimThatHasNotGrownCanBeCalledOff(t *testing.T) {
 	} {
 		p := Make(statefulPod().wants("data", c.wanted).claim("data-db-0", sized("20Gi", "10Gi")).pod("u1", "r1").Input)
 		if c.next == "" {
-			require.Empty(t, p.GrowClaims, name)
+			require.Empty(t, p.GrowPVCs, name)
 			require.Equal(t, metav1.ConditionTrue, condition(p, v1alpha1.ConditionClaimsReady).Status, name)
 			continue
 		}
-		require.Len(t, p.GrowClaims, 1, name)
-		require.Equal(t, c.next, p.GrowClaims[0].Spec.Resources.Requests.Storage().String(), name)
+		require.Len(t, p.GrowPVCs, 1, name)
+		require.Equal(t, c.next, p.GrowPVCs[0].Spec.Resources.Requests.Storage().String(), name)
 	}
 }
 
@@ -107,11 +107,11 @@ func TestAClaimThatCannotGrowIsToldAndTriedSeldom(t *testing.T) {
 	l := statefulPod().wants("data", "20Gi").claim("data-db-0", sized("10Gi", "10Gi")).pod("u1", "r1")
 	l.Growth = Refusal{Text: "the storage class cannot expand", Until: noon.Add(time.Minute)}
 	p := Make(l.Input)
-	require.Empty(t, p.GrowClaims)
+	require.Empty(t, p.GrowPVCs)
 	require.Equal(t, time.Minute, p.Wake)
 	require.Equal(t, "the storage class cannot expand", condition(p, v1alpha1.ConditionClaimsReady).Message)
 	l.Now = noon.Add(time.Minute)
-	require.Len(t, Make(l.Input).GrowClaims, 1)
+	require.Len(t, Make(l.Input).GrowPVCs, 1)
 }
 
 func filling(c *corev1.PersistentVolumeClaim) {
@@ -127,20 +127,20 @@ func TestAClaimTellsWhereTheDataIsUntilThePodThatTakesOverIsAvailable(t *testing
 	}
 	l := statefulPod().claims("data")
 	l.StatefulPod.Name, l.StatefulPod.Spec.Incarnation = "db-0-i2", 2
-	require.Equal(t, []string{" 2"}, notes(Make(l.granted(v1alpha1.ScaleOut, "").Input).CreateClaims), "it takes nobody's place")
+	require.Equal(t, []string{" 2"}, notes(Make(l.granted(v1alpha1.ScaleOut, "").Input).CreatePVCs), "it takes nobody's place")
 	l.granted(v1alpha1.SwapPods, "").stage(v1alpha1.StageAdd)
-	require.Equal(t, []string{"true 2"}, notes(Make(l.Input).CreateClaims))
+	require.Equal(t, []string{"true 2"}, notes(Make(l.Input).CreatePVCs))
 	l.StatefulPod.Spec.ClaimsFrom = "db-0-i1"
-	require.Equal(t, []string{"true 1"}, notes(Make(l.Input).CreateClaims), "it is found under the name that it has")
+	require.Equal(t, []string{"true 1"}, notes(Make(l.Input).CreatePVCs), "it is found under the name that it has")
 
 	l = statefulPod().claims("data").claim("data-db-0", filling).pod("u1", "r1", unready)
-	require.Empty(t, Make(l.Input).FilledClaims)
+	require.Empty(t, Make(l.Input).FilledPVCs)
 	p := Make(l.pod("u1", "r1").Input)
-	require.Equal(t, []string{"data-db-0"}, names(p.FilledClaims))
+	require.Equal(t, []string{"data-db-0"}, names(p.FilledPVCs))
 	require.False(t, p.Status.EverAvailable, "the old volumes may go once it was: this has to be noted first")
-	l.Claims[0].Annotations = nil
+	l.PVCs[0].Annotations = nil
 	p = Make(l.Input)
-	require.Empty(t, p.FilledClaims)
+	require.Empty(t, p.FilledPVCs)
 	require.True(t, p.Status.EverAvailable)
 }
 
@@ -170,7 +170,7 @@ func TestAPodDoesNotStartOnAVolumeThatGoesWithAnEarlierSet(t *testing.T) {
 func TestAPodDoesNotStartOnAVolumeThatGoesWithAStatefulSetOrItsPod(t *testing.T) {
 	for _, kind := range []string{"Pod", "StatefulSet"} {
 		l := statefulPod().claims("data").claim("data-db-0")
-		l.Claims[0].OwnerReferences = []metav1.OwnerReference{{Kind: kind, Name: "old"}}
+		l.PVCs[0].OwnerReferences = []metav1.OwnerReference{{Kind: kind, Name: "old"}}
 		p := Make(l.Input)
 		require.Equal(t, Nothing, p.Verb)
 		require.Contains(t, p.Wait, "Kubernetes deletes PVC data-db-0 with "+kind+" old")
@@ -182,12 +182,12 @@ func TestAPodIsNotStoppedToComeBackWithoutItsData(t *testing.T) {
 	for kind, verb := range map[v1alpha1.OperationType]Verb{v1alpha1.Deployment: Nothing, v1alpha1.Disrupt: Nothing, v1alpha1.ScaleIn: DeletePod} {
 		l := statefulPod().claims("data").claim("data-db-0").granted(kind, "u1").pod("u1", "r0")
 		require.Equal(t, DeletePod, Make(l.Input).Verb, kind)
-		deleting(&l.Claims[0])
+		deleting(&l.PVCs[0])
 		p := Make(l.Input)
 		require.Equal(t, verb, p.Verb, kind)
 		if verb == Nothing {
 			require.True(t, p.WriteStatus, "%s: whoever is asked again is to know", kind)
-			require.NotEmpty(t, TerminatingClaims(&v1alpha1.StatefulPod{Status: p.Status}), kind)
+			require.NotEmpty(t, TerminatingPVCs(&v1alpha1.StatefulPod{Status: p.Status}), kind)
 		}
 	}
 }
@@ -215,7 +215,7 @@ func TestAClaimOfAnotherSetIsNeitherUsedNorDeleted(t *testing.T) {
 		p := Make(named(statefulPod()).claim("data-b-a-0", c.claim).Input)
 		require.Equal(t, c.ours, p.Verb == CreatePod, name)
 		p = Make(named(statefulPod()).granted(v1alpha1.ScaleIn, "").stage(v1alpha1.StageRelease).claim("data-b-a-0", c.claim).Input)
-		require.Equal(t, c.ours, p.Verb == DeleteClaims, name)
+		require.Equal(t, c.ours, p.Verb == DeletePVCs, name)
 		if !c.ours {
 			require.Equal(t, "d1", p.Status.Finished, "there is nothing to release")
 		}
@@ -255,20 +255,20 @@ func TestClaimsAreDeletedOnlyAsApprovedAndWhileTheSetWantsIt(t *testing.T) {
 		verb   Verb
 		claims []string
 	}{
-		"approved":               {leaves(), DeleteClaims, []string{"data-db-0", "log-db-0"}},
+		"approved":               {leaves(), DeletePVCs, []string{"data-db-0", "log-db-0"}},
 		"the set keeps them now": {retained(leaves()), Nothing, nil},
 		"expired":                {leaves().approval(approval.Recorded, 0), Nothing, nil},
 		"revoked":                {leaves().unapproved(), Nothing, nil},
 		"another incarnation has taken them over": {sibling(leaves(), "db-0"), Nothing, nil},
-		"another incarnation has its own":         {sibling(leaves(), ""), DeleteClaims, []string{"data-db-0", "log-db-0"}},
-		"a Pod of the index uses one":             {mounts(leaves()), DeleteClaims, []string{"data-db-0"}},
+		"another incarnation has its own":         {sibling(leaves(), ""), DeletePVCs, []string{"data-db-0", "log-db-0"}},
+		"a Pod of the index uses one":             {mounts(leaves()), DeletePVCs, []string{"data-db-0"}},
 		"the Pod is there":                        {running(leaves()), Nothing, nil},
-		"it may still land from before":           {leaves().session("s2"), AbandonClaimDeletion, []string{"data-db-0", "log-db-0"}},
-		"unknown outcome":                         {leaves().approval(approval.Unknown, 0), AbandonClaimDeletion, []string{"data-db-0", "log-db-0"}},
+		"it may still land from before":           {leaves().session("s2"), AbandonPVCDeletion, []string{"data-db-0", "log-db-0"}},
+		"unknown outcome":                         {leaves().approval(approval.Unknown, 0), AbandonPVCDeletion, []string{"data-db-0", "log-db-0"}},
 	} {
 		p := Make(c.l.Input)
 		require.Equal(t, c.verb, p.Verb, name)
-		require.Equal(t, c.claims, names(p.Claims), name)
+		require.Equal(t, c.claims, names(p.PVCs), name)
 	}
 }
 
@@ -279,18 +279,18 @@ func TestAClaimOfAnotherSetIsNotGrownAndItsUserIsLeftAlone(t *testing.T) {
 	}
 	p := Make(statefulPod().wants("data-x", "20Gi").claim("data-x-db-0", theirs, sized("10Gi", "10Gi")).Input)
 	require.Equal(t, Nothing, p.Verb)
-	require.Empty(t, p.CreateClaims)
-	require.Empty(t, p.GrowClaims)
+	require.Empty(t, p.CreatePVCs)
+	require.Empty(t, p.GrowPVCs)
 	const why = "PVC data-x-db-0 belongs to pod x-db-0 of another set, which has the same PVC names; recreate this set under another name"
 	require.Equal(t, why, p.Wait)
 
 	used := statefulPod().wants("data-x", "20Gi").claim("data-x-db-0", theirs, sized("10Gi", "10Gi")).pod("u1", "r1")
 	p = Make(used.Input)
-	require.Empty(t, p.GrowClaims)
+	require.Empty(t, p.GrowPVCs)
 	require.Empty(t, p.Wait)
 	require.True(t, p.Status.Available, "a Pod that runs is left alone")
 	used.StatefulPod.Status = p.Status
-	require.Equal(t, why, TerminatingClaims(used.StatefulPod), "and not replaced, since it would not come back")
+	require.Equal(t, why, TerminatingPVCs(used.StatefulPod), "and not replaced, since it would not come back")
 }
 
 // A set whose claims go with it is deleted and made again, and Kubernetes has not come to its claims yet: a Pod that is made on one
@@ -315,28 +315,28 @@ func TestNoPodIsMadeOnAClaimThatGoesWithASetOfBefore(t *testing.T) {
 		l.StatefulPod.OwnerReferences = []metav1.OwnerReference{{Kind: "LiStatefulSet", Name: "db", UID: "new", Controller: ptr.To(true)}}
 		p := Make(l.Input)
 		require.Equal(t, c.verb, p.Verb, name)
-		require.Empty(t, p.CreateClaims, name)
+		require.Empty(t, p.CreatePVCs, name)
 	}
 }
 
 func TestAClaimDeletionIsFinishedWhenAllItsClaimsAreGone(t *testing.T) {
 	l := leaves()
 	require.Empty(t, Make(l.Input).Status.Acted)
-	deleting(&l.Claims[0])
-	require.Equal(t, []string{"log-db-0"}, names(Make(l.Input).Claims), "what is going is not deleted again")
-	deleting(&l.Claims[1])
+	deleting(&l.PVCs[0])
+	require.Equal(t, []string{"log-db-0"}, names(Make(l.Input).PVCs), "what is going is not deleted again")
+	deleting(&l.PVCs[1])
 	p := Make(l.approval(approval.Acted, time.Second).Input)
 	require.Equal(t, Nothing, p.Verb)
 	require.Equal(t, "d1", p.Status.Acted)
 	require.Empty(t, p.Status.Finished)
-	l.Claims = nil
+	l.PVCs = nil
 	require.Equal(t, "d1", Make(l.Input).Status.Finished)
 }
 
 func TestAClaimDeletionThatNobodyCanActOnAnymoreIsToldOnceItCannotLand(t *testing.T) {
 	l := leaves().session("s2")
-	for i := range l.Claims {
-		l.Claims[i].Annotations = map[string]string{v1alpha1.AnnotationAbandoned: "d1"}
+	for i := range l.PVCs {
+		l.PVCs[i].Annotations = map[string]string{v1alpha1.AnnotationAbandoned: "d1"}
 	}
 	p := Make(l.Input)
 	require.Equal(t, Nothing, p.Verb)
@@ -353,11 +353,11 @@ func TestClaimsOfAPodThatNobodyCouldAskAreKeptUntilTheirOwnApproval(t *testing.T
 		l := statefulPod().claims("data").claim("data-db-0").granted(v1alpha1.ScaleIn, "u1").pod("u1", "r1", change)
 		p := Make(l.Input)
 		require.Equal(t, DeletePod, p.Verb, name)
-		require.Empty(t, p.Claims, name)
+		require.Empty(t, p.PVCs, name)
 		l.Pod = nil
 		p = Make(l.approval(approval.Acted, time.Second).Input)
 		require.Equal(t, Nothing, p.Verb, "%s: its data may be the last copy", name)
 		require.Empty(t, p.Status.Finished, name)
-		require.Equal(t, DeleteClaims, Make(l.stage(v1alpha1.StageRelease).approval(approval.Recorded, time.Second).Input).Verb, name)
+		require.Equal(t, DeletePVCs, Make(l.stage(v1alpha1.StageRelease).approval(approval.Recorded, time.Second).Input).Verb, name)
 	}
 }

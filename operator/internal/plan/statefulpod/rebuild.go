@@ -50,7 +50,7 @@ func ActiveRebuild(spod *v1alpha1.StatefulPod) *v1alpha1.Rebuild {
 
 // HasRebuildGrant reports whether the StatefulPod has an open grant that belongs to a rebuild.
 func HasRebuildGrant(spod *v1alpha1.StatefulPod) bool {
-	return Open(spod) && spod.Spec.Grant.Rebuild != ""
+	return HasOpenGrant(spod) && spod.Spec.Grant.Rebuild != ""
 }
 
 // RebuildVolumeNames returns the PVs that the plan of a rebuild needs in Input.Volumes.
@@ -58,8 +58,8 @@ func RebuildVolumeNames(in Input) (names []string) {
 	for _, old := range RebuildStatus(in.StatefulPod).OldVolumes {
 		names = append(names, old.Volume)
 	}
-	for i := range in.Claims {
-		names = append(names, in.Claims[i].Spec.VolumeName)
+	for i := range in.PVCs {
+		names = append(names, in.PVCs[i].Spec.VolumeName)
 	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
@@ -117,11 +117,11 @@ func (r *rebuilder) giveUp(format string, args ...any) {
 }
 
 func (r *rebuilder) pvcNamed(name string) *corev1.PersistentVolumeClaim {
-	at := slices.IndexFunc(r.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
+	at := slices.IndexFunc(r.PVCs, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
 	if at < 0 {
 		return nil
 	}
-	return &r.Claims[at]
+	return &r.PVCs[at]
 }
 
 // oldPVC returns the PVC with the recorded UID. It returns nil once that PVC is gone, even if another one has its name.
@@ -160,8 +160,8 @@ func (r *rebuilder) podBlocksDeletionOf(pvcs []*corev1.PersistentVolumeClaim) bo
 // recordOldVolumes records in the status which PVCs this rebuild may delete, or gives up if one of them must not be deleted.
 func (r *rebuilder) recordOldVolumes() {
 	var all []v1alpha1.OldVolume
-	for i := range r.Claims {
-		pvc := &r.Claims[i]
+	for i := range r.PVCs {
+		pvc := &r.PVCs[i]
 		isRequested := len(r.spec.ClaimUIDs) == 0 || slices.Contains(r.spec.ClaimUIDs, string(pvc.UID))
 		switch {
 		case !isRequested:
@@ -311,15 +311,15 @@ func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 	isEvaluatedPod := r.Pod != nil && string(r.Pod.UID) == g.PodUID
 	switch {
 	case isEvaluatedPod && r.Pod.DeletionTimestamp == nil:
-		if planIfApproved(r.Input, r.plan, DeleteClaimsAndPod) {
-			r.plan.Claims = pvcs
+		if planIfApproved(r.Input, r.plan, DeletePVCsAndPod) {
+			r.plan.PVCs = pvcs
 		} else if r.plan.Verb == Abandon {
 			r.abandonDeletes(pvcs, g.Decision)
 		}
 	case isEvaluatedPod && approvalIsUsable(r.Input): // a Pod on a dead node terminates for as long as nobody declares the node lost
-		r.plan.Verb = DeleteClaimsAndPod
+		r.plan.Verb = DeletePVCsAndPod
 		r.plan.Decision = g.Decision
-		r.plan.Claims = pvcs
+		r.plan.PVCs = pvcs
 	case !r.abandonDeletes(pvcs, g.Decision):
 		r.plan.Impossible = fmt.Sprintf("decision %s was not acted on in time; the rebuild needs a new approval", g.Decision)
 	}
@@ -332,9 +332,9 @@ func (r *rebuilder) abandonDeletes(pvcs []*corev1.PersistentVolumeClaim, mark st
 	if len(left) == 0 {
 		return false
 	}
-	r.plan.Verb = AbandonClaimDeletion
+	r.plan.Verb = AbandonPVCDeletion
 	r.plan.Decision = mark
-	r.plan.Claims = left
+	r.plan.PVCs = left
 	return true
 }
 

@@ -94,7 +94,7 @@ func (r *rebuilder) isReservedFor(volume *corev1.PersistentVolume, pvc string) b
 }
 
 func (r *rebuilder) templateOf(pvc string) *corev1.PersistentVolumeClaimSpec {
-	at := slices.Index(ClaimNames(r.StatefulPod), pvc)
+	at := slices.Index(PVCNames(r.StatefulPod), pvc)
 	return &r.StatefulPod.Spec.Claims[at].Spec
 }
 
@@ -138,7 +138,7 @@ func (r *rebuilder) bindUnboundPVC() bool {
 		}
 		next := pvc.DeepCopy()
 		next.Spec.VolumeName = old.Volume
-		r.plan.Verb = ChangeClaim
+		r.plan.Verb = ChangePVC
 		r.plan.From = pvc
 		r.plan.To = next
 		return true
@@ -161,8 +161,8 @@ func (r *rebuilder) discardNewPVC() bool {
 		case hasVolume && !r.isRetained(volume):
 			r.changeVolume(volume, r.withRetainPolicy(volume))
 		default:
-			r.plan.Verb = DiscardClaims
-			r.plan.Claims = []*corev1.PersistentVolumeClaim{pvc}
+			r.plan.Verb = DiscardPVCs
+			r.plan.PVCs = []*corev1.PersistentVolumeClaim{pvc}
 		}
 		return true
 	}
@@ -198,7 +198,7 @@ func (r *rebuilder) markOldVolume() bool {
 		}
 		next := pvc.DeepCopy()
 		metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationOldVolume, old.Volume)
-		r.plan.Verb = ChangeClaim
+		r.plan.Verb = ChangePVC
 		r.plan.From = pvc
 		r.plan.To = next
 		return true

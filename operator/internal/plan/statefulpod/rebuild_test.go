@@ -29,7 +29,7 @@ func toRebuild() *look {
 
 // boundClaim replaces the pod's PVC, and adds its PV.
 func (l *look) boundClaim(uid types.UID, volume string) *look {
-	l.Claims = nil
+	l.PVCs = nil
 	l.Volumes[volume] = &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{Name: volume},
 		Spec: corev1.PersistentVolumeSpec{
@@ -59,7 +59,7 @@ func (l *look) advance(t *testing.T) Plan {
 			require.True(t, isStored, "a PV changes before it is on record")
 			l.Volumes[to.Name] = to
 		case *corev1.PersistentVolumeClaim:
-			l.Claims[0] = *to
+			l.PVCs[0] = *to
 		default:
 			if isStored {
 				return p
@@ -89,8 +89,8 @@ func TestRebuild(t *testing.T) {
 	t.Run("the PV is retained before the PVC goes", func(t *testing.T) {
 		l := toRebuild().rebuildGranted()
 		p := l.advance(t)
-		require.Equal(t, DeleteClaimsAndPod, p.Verb)
-		require.Equal(t, types.UID("old"), p.Claims[0].UID)
+		require.Equal(t, DeletePVCsAndPod, p.Verb)
+		require.Equal(t, types.UID("old"), p.PVCs[0].UID)
 		require.Equal(t, corev1.PersistentVolumeReclaimRetain, l.policyOf("pv-old"))
 		require.Equal(t, "Delete", l.Volumes["pv-old"].Annotations[v1alpha1.AnnotationReclaimPolicy])
 	})
@@ -108,7 +108,7 @@ func TestRebuild(t *testing.T) {
 		t.Run("nothing is deleted "+name, func(t *testing.T) {
 			l := toRebuild().rebuildGranted()
 			change(l)
-			require.NotContains(t, []Verb{DeleteClaimsAndPod, DeletePod, DeleteClaims, DiscardClaims, ClearPod}, l.advance(t).Verb)
+			require.NotContains(t, []Verb{DeletePVCsAndPod, DeletePod, DeletePVCs, DiscardPVCs, ClearPod}, l.advance(t).Verb)
 		})
 	}
 	t.Run("another step's grant deletes no PVC", func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestTheWayBack(t *testing.T) {
 		l := onNewVolumes(t)
 		l.StatefulPod.Spec.Rebuild.Canceled = true
 		p := l.advance(t)
-		require.Equal(t, DiscardClaims, p.Verb)
+		require.Equal(t, DiscardPVCs, p.Verb)
 		require.Equal(t, corev1.PersistentVolumeReclaimRetain, l.policyOf("pv-new"))
 		require.Equal(t, corev1.PersistentVolumeReclaimRetain, l.policyOf("pv-old"))
 		require.Empty(t, l.Volumes["pv-old"].Spec.ClaimRef.UID)
@@ -160,7 +160,7 @@ func TestTheWayBack(t *testing.T) {
 		require.Equal(t, "5Gi", old.Spec.Capacity.Storage().String())
 
 		old.Status.Phase, old.Spec.ClaimRef.UID = corev1.VolumeReleased, "third"
-		l.Claims[0].UID, l.Claims[0].Spec.VolumeName = "third", "pv-old"
+		l.PVCs[0].UID, l.PVCs[0].Spec.VolumeName = "third", "pv-old"
 		l.advance(t)
 		require.Equal(t, corev1.PersistentVolumeReclaimRetain, l.policyOf("pv-old"), "a provisioner would delete a Released PV")
 

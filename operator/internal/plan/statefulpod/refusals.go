@@ -49,8 +49,8 @@ func setEvictionRefused(in Input, next *v1alpha1.StatefulPodStatus) {
 // OverQuota reports whether a refusal of the API server comes from a ResourceQuota. Only the text of that admission plugin shows it.
 func OverQuota(refusal string) bool { return strings.Contains(refusal, "exceeded quota") }
 
-// Refused returns why the API server refuses to create the Pod or a PVC, or "" if it does not.
-func Refused(spod *v1alpha1.StatefulPod) string {
+// CreationRefusal returns why the API server refuses to create the Pod or a PVC, or "" if it does not.
+func CreationRefusal(spod *v1alpha1.StatefulPod) string {
 	if c := meta.FindStatusCondition(spod.Status.Conditions, v1alpha1.ConditionPodAccepted); c != nil && c.Status == metav1.ConditionFalse {
 		return c.Message
 	}

@@ -15,7 +15,7 @@ import (
 // awaitsAct reports whether an open grant disrupts exactly this Pod, and has not been acted on yet.
 func awaitsAct(in Input) bool {
 	g := openOwnGrant(in.StatefulPod)
-	return Removing(g) && g.PodUID == string(in.Pod.UID) && EvidenceOf(in.StatefulPod, in.Pod) == NotActed
+	return GrantDisruptsPod(g) && g.PodUID == string(in.Pod.UID) && EvidenceOf(in.StatefulPod, in.Pod) == NotActed
 }
 
 // actOnGrant plans the write to the Pod that the grant's stage allows.
@@ -83,7 +83,7 @@ func planIfApproved(in Input, p *Plan, verb Verb) bool {
 // Recovered reports whether the open grant was given because the pod was down, and the pod is Ready again. The policy has not
 // evaluated what deleting it would cost now, and the cap does not count it.
 func Recovered(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
-	g := Own(spod)
+	g := OwnGrant(spod)
 	return g != nil && g.Repair && EvidenceOf(spod, pod) == NotActed && Ready(pod)
 }
 

@@ -20,7 +20,7 @@ func isAdoptable(in Input) bool {
 	}
 	index, incarnation, ok := v1alpha1.IdentityOf(pod.Labels)
 	same := ok && index == s.Spec.Index && incarnation == s.Spec.Incarnation && pod.Labels[v1alpha1.LabelSet] == s.Spec.Set
-	for _, pvc := range ClaimNames(s) {
+	for _, pvc := range PVCNames(s) {
 		same = same && usesPVC(pod, pvc)
 	}
 	return same && AtApproved(s, pod) && hasHostnameOf(s, pod)

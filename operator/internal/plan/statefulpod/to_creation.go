@@ -18,7 +18,7 @@ func authorizeCreation(in Input, p *Plan) bool {
 	isFirstPod := g != nil && g.Stage == v1alpha1.StageAdd && !firstPodWasCreated(in)
 	lacksApproval := isFirstPod && !approvalIsUsable(in)
 	if lacksApproval || awaitsApproval(in.StatefulPod) {
-		p.CreateClaims = nil
+		p.CreatePVCs = nil
 		p.Wait = ""
 		return false
 	}
@@ -49,7 +49,7 @@ func planPodCreation(in Input, p *Plan) {
 	p.Verb = CreatePod
 	p.Pod = cmp.Or(withSafeToEvict(in, pod), pod)
 	p.Unknown = fields
-	p.Restores = p.Decision == "" && !Removing(openOwnGrant(in.StatefulPod))
+	p.Restores = p.Decision == "" && !GrantDisruptsPod(openOwnGrant(in.StatefulPod))
 }
 
 // firstPodWasCreated reports whether the first Pod of an open add stage has existed. Either the status records that, or this

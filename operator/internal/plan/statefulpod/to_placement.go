@@ -44,7 +44,7 @@ func dataIsBoundTo(spod *v1alpha1.StatefulPod, node string) bool {
 // with a requirement on the hostname (Provisioner.Validate), and a Pod that avoids a node cannot return there after a reboot.
 func nextPod(in Input) (*corev1.Pod, unknownfields.Fields, error) {
 	spod := *in.StatefulPod
-	spod.Spec.AvoidNodes = slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(n string) bool { return slices.Contains(in.Unavoided, n) })
+	spod.Spec.AvoidNodes = slices.DeleteFunc(slices.Clone(spod.Spec.AvoidNodes), func(n string) bool { return slices.Contains(in.NodesWithoutRule, n) })
 	return ToPod(&spod, in.Revision)
 }
 
@@ -84,8 +84,8 @@ func avoidsNodeNeedlessly(in Input) bool {
 	return slices.ContainsFunc(old, func(node string) bool { return !slices.Contains(still, node) })
 }
 
-// Selects reports whether the Pod's node selector and required node affinity allow the node.
-func Selects(pod *corev1.Pod, node *corev1.Node) bool {
+// PodSelectsNode reports whether the Pod's node selector and required node affinity allow the node.
+func PodSelectsNode(pod *corev1.Pod, node *corev1.Node) bool {
 	return labels.ValidatedSetSelector(pod.Spec.NodeSelector).Matches(labels.Set(node.Labels)) && matchesNode(requiredNodeAffinity(pod), node)
 }
 

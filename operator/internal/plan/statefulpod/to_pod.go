@@ -83,7 +83,7 @@ func setParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod) {
 // hasStartedWithParameters reports whether a Pod has already started with the approval's parameters. They may make it bootstrap
 // a cluster, which must not happen twice.
 func hasStartedWithParameters(spod *v1alpha1.StatefulPod) bool {
-	g := Own(spod)
+	g := OwnGrant(spod)
 	return g == nil || spod.Status.Started == g.Decision || spod.Status.Finished == g.Decision
 }
 

@@ -34,8 +34,8 @@ func pvcName(spod *v1alpha1.StatefulPod, template string) string {
 	return v1alpha1.ClaimName(template, cmp.Or(spod.Spec.ClaimsFrom, spod.Name))
 }
 
-// ClaimNames returns the names of the StatefulPod's PVCs, one for each template.
-func ClaimNames(spod *v1alpha1.StatefulPod) []string {
+// PVCNames returns the names of the StatefulPod's PVCs, one for each template.
+func PVCNames(spod *v1alpha1.StatefulPod) []string {
 	names := make([]string, 0, len(spod.Spec.Claims))
 	for i := range spod.Spec.Claims {
 		names = append(names, pvcName(spod, spod.Spec.Claims[i].Name))
@@ -43,9 +43,9 @@ func ClaimNames(spod *v1alpha1.StatefulPod) []string {
 	return names
 }
 
-// LeftToCollector reports whether a LiStatefulSet other than this one owns the PVC: a deleted predecessor. The garbage collector
+// OwnedByEarlierSet reports whether a LiStatefulSet other than this one owns the PVC: a deleted predecessor. The garbage collector
 // will delete that PVC, however long it takes. Until then nothing else shows that.
-func LeftToCollector(pvc *corev1.PersistentVolumeClaim, set types.UID) bool {
+func OwnedByEarlierSet(pvc *corev1.PersistentVolumeClaim, set types.UID) bool {
 	left := false
 	for _, o := range pvc.OwnerReferences {
 		if o.UID == set {
@@ -62,7 +62,7 @@ func describePVCDeletion(spod *v1alpha1.StatefulPod, pvc *corev1.PersistentVolum
 	switch {
 	case pvc.DeletionTimestamp != nil:
 		return fmt.Sprintf("%s is being deleted since %s", pvc.Name, pvc.DeletionTimestamp.UTC().Format("15:04:05 MST"))
-	case set != nil && LeftToCollector(pvc, set.UID):
+	case set != nil && OwnedByEarlierSet(pvc, set.UID):
 		return fmt.Sprintf("%s is owned by an earlier set %s, which was deleted, so Kubernetes will delete it", pvc.Name, set.Name)
 	}
 	return ""
@@ -96,9 +96,9 @@ func podOfOtherSet(spod *v1alpha1.StatefulPod, pvc *corev1.PersistentVolumeClaim
 // comparePVCs compares the existing PVCs with the templates. The Pod has to wait for a PVC that is being deleted, or is about to be:
 // a Pod that is created earlier would never find its volume, or would lose it.
 func comparePVCs(in Input) pvcState {
-	byName := make(map[string]*corev1.PersistentVolumeClaim, len(in.Claims))
-	for i := range in.Claims {
-		byName[in.Claims[i].Name] = &in.Claims[i]
+	byName := make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs))
+	for i := range in.PVCs {
+		byName[in.PVCs[i].Name] = &in.PVCs[i]
 	}
 	var c pvcState
 	var waits, deleted, growing []string
@@ -204,20 +204,20 @@ func newPVC(spod *v1alpha1.StatefulPod, t *v1alpha1.VolumeClaimTemplate, name st
 		},
 		Spec: *t.Spec.DeepCopy(),
 	}
-	g := Own(spod)
+	g := OwnGrant(spod)
 	addsReplacement := g != nil && g.Type == v1alpha1.SwapPods && g.Stage == v1alpha1.StageAdd
 	if addsReplacement && !spod.Status.EverAvailable {
 		metav1.SetMetaDataAnnotation(&pvc.ObjectMeta, v1alpha1.AnnotationFilling, "true")
 	}
-	Keep(pvc)
+	ProtectFromPruning(pvc)
 	return pvc
 }
 
-// UnknownOfClaim returns the fields in the template of the named PVC that the Go type of a PVC lacks.
-func UnknownOfClaim(spod *v1alpha1.StatefulPod, name string) (unknownfields.Fields, error) {
+// UnknownFieldsOfPVC returns the fields in the template of the named PVC that the Go type of a PVC lacks.
+func UnknownFieldsOfPVC(spod *v1alpha1.StatefulPod, name string) (unknownfields.Fields, error) {
 	for i := range spod.Spec.Claims {
 		if t := &spod.Spec.Claims[i]; t.UnknownSpec != "" && pvcName(spod, t.Name) == name {
-			return unknownfields.OfClaim(t)
+			return unknownfields.OfPVCTemplate(t)
 		}
 	}
 	return unknownfields.Fields{}, nil

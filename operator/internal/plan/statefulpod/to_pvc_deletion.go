@@ -24,20 +24,20 @@ func planPVCDeletion(in Input, p *Plan) {
 	case in.Retained:
 		p.Wait = "the PVCs stay, because the set retains them after a scale-in (spec.retention.whenScaled)"
 	case approvedInThisTerm && approvalIsUsable(in):
-		p.Verb = DeleteClaims
+		p.Verb = DeletePVCs
 		p.Decision = g.Decision
-		p.Claims = left
+		p.PVCs = left
 	case g.Session != in.Session, approvedInThisTerm && in.Approval.Phase == approval.Unknown:
 		for _, c := range left {
 			if c.Annotations[v1alpha1.AnnotationAbandoned] != g.Decision {
-				p.Claims = append(p.Claims, c)
+				p.PVCs = append(p.PVCs, c)
 			}
 		}
-		if len(p.Claims) == 0 {
+		if len(p.PVCs) == 0 {
 			p.Impossible = fmt.Sprintf("decision %s was not acted on in time; the PVCs stay until there is a new approval", g.Decision)
 			return
 		}
-		p.Verb = AbandonClaimDeletion
+		p.Verb = AbandonPVCDeletion
 		p.Decision = g.Decision
 	}
 }
@@ -45,8 +45,8 @@ func planPVCDeletion(in Input, p *Plan) {
 // pvcsToDelete lists the StatefulPod's existing PVCs, and those among them that are not terminating yet. It leaves
 // out PVCs of another StatefulPod of the index, and of another set.
 func pvcsToDelete(in Input) (exist, left []*corev1.PersistentVolumeClaim) {
-	for i := range in.Claims {
-		c := &in.Claims[i]
+	for i := range in.PVCs {
+		c := &in.PVCs[i]
 		if usedBySibling(in, c.Name) || podOfOtherSet(in.StatefulPod, c) != "" {
 			continue
 		}
@@ -60,7 +60,7 @@ func pvcsToDelete(in Input) (exist, left []*corev1.PersistentVolumeClaim) {
 
 func usedBySibling(in Input, pvc string) bool {
 	for i := range in.Siblings {
-		if slices.Contains(ClaimNames(&in.Siblings[i]), pvc) {
+		if slices.Contains(PVCNames(&in.Siblings[i]), pvc) {
 			return true
 		}
 	}

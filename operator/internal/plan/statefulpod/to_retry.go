@@ -27,7 +27,7 @@ func clearEndedPod(in Input, p *Plan) {
 		return
 	}
 	p.Wait = fmt.Sprintf("%d Pods in a row have ended, the next one is created at %s: %s",
-		before+1, next.UTC().Format("15:04:05 MST"), EndOf(in.Pod))
+		before+1, next.UTC().Format("15:04:05 MST"), DescribePodEnd(in.Pod))
 	requeueAfter(p, left)
 }
 
@@ -59,7 +59,7 @@ func setEnded(in Input, p *Plan, a Availability, next *v1alpha1.StatefulPodStatu
 	switch {
 	case pod == nil:
 	case Terminal(pod) && in.StatefulPod.Spec.State == v1alpha1.Running:
-		next.Ended = &v1alpha1.EndedPods{Times: endedBefore(in) + 1, LastUID: string(pod.UID), Reason: EndOf(pod)}
+		next.Ended = &v1alpha1.EndedPods{Times: endedBefore(in) + 1, LastUID: string(pod.UID), Reason: DescribePodEnd(pod)}
 	case next.Ended != nil && a.Available:
 		left := pod.CreationTimestamp.Add(longestPause).Sub(in.Now)
 		if left <= 0 {
@@ -69,8 +69,8 @@ func setEnded(in Input, p *Plan, a Availability, next *v1alpha1.StatefulPodStatu
 	}
 }
 
-// EndOf returns why a Pod has ended: the reason in its status, or else the exit of its first terminated container.
-func EndOf(pod *corev1.Pod) string {
+// DescribePodEnd returns why a Pod has ended: the reason in its status, or else the exit of its first terminated container.
+func DescribePodEnd(pod *corev1.Pod) string {
 	if pod.Status.Reason != "" {
 		return reasonText(pod.Status.Reason, pod.Status.Message)
 	}

@@ -49,9 +49,9 @@ func toStatus(in Input, p *Plan) {
 		next.Rebuild = p.Rebuild
 	}
 	next.DeletedClaims = nil
-	for i := range in.Claims {
-		if in.Claims[i].DeletionTimestamp != nil && !DeletesClaims(in.StatefulPod) {
-			next.DeletedClaims = append(next.DeletedClaims, in.Claims[i].Name)
+	for i := range in.PVCs {
+		if in.PVCs[i].DeletionTimestamp != nil && !DeletesPVCs(in.StatefulPod) {
+			next.DeletedClaims = append(next.DeletedClaims, in.PVCs[i].Name)
 		}
 	}
 	if in.Reach != nil {
@@ -66,7 +66,7 @@ func toStatus(in Input, p *Plan) {
 		next.Available = a.Available
 		next.Since = &now
 	}
-	if a.Available && len(p.FilledClaims) == 0 {
+	if a.Available && len(p.FilledPVCs) == 0 {
 		next.EverAvailable = true
 	}
 	setEnded(in, p, a, &next)
@@ -97,7 +97,7 @@ func podIsAvailable(in Input) bool {
 
 // setGrantProgress records that the grant was acted on, and that it is finished once everything is as approved.
 func setGrantProgress(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.StatefulPodStatus) {
-	g := Own(in.StatefulPod)
+	g := OwnGrant(in.StatefulPod)
 	if g == nil || next.Finished == g.Decision {
 		return
 	}
@@ -187,7 +187,7 @@ func statusWriteDelay(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.Sta
 		return began.Add(stopDelay).Sub(in.Now)
 	case pod == nil:
 		return statusDelay
-	case DeletesClaims(in.StatefulPod):
+	case DeletesPVCs(in.StatefulPod):
 		return 0 // another controller has recreated the Pod, and the step ends only once the status names it
 	case pod.DeletionTimestamp != nil:
 		began = pod.DeletionTimestamp.Add(-gracePeriodOf(pod))
@@ -196,7 +196,7 @@ func statusWriteDelay(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.Sta
 		return statusDelay
 	default:
 		began = pod.CreationTimestamp.Time
-		if changed := inplace.Since(pod); changed.After(began) {
+		if changed := inplace.LastChangeTime(pod); changed.After(began) {
 			began = changed
 		}
 	}

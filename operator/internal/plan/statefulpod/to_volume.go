@@ -14,21 +14,21 @@ import (
 
 // Volume is what a PVC is bound to.
 type Volume struct {
-	// Claim is the PVC's name.
-	Claim string
+	// PVC is the PVC's name.
+	PVC string
 	// Volume is nil when it cannot be read.
 	Volume *corev1.PersistentVolume
 	// Other is true if the pod template names the PVC. It restricts the pod's nodes like the pod's own PVCs, and no swap replaces it.
 	Other bool
 }
 
-// OtherClaims returns the names of the Pod's PVCs that come from no volumeClaimTemplate. The Pod may be nil.
-func OtherClaims(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (names []string) {
+// OtherPVCs returns the names of the Pod's PVCs that come from no volumeClaimTemplate. The Pod may be nil.
+func OtherPVCs(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (names []string) {
 	if pod == nil {
 		return nil
 	}
 	for i := range pod.Spec.Volumes {
-		if c := pod.Spec.Volumes[i].PersistentVolumeClaim; c != nil && !slices.Contains(ClaimNames(spod), c.ClaimName) {
+		if c := pod.Spec.Volumes[i].PersistentVolumeClaim; c != nil && !slices.Contains(PVCNames(spod), c.ClaimName) {
 			names = append(names, c.ClaimName)
 		}
 	}
@@ -62,12 +62,12 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 		if !v.Other {
 			own++
 		}
-		isLocal := KeptOn(v.Volume, node) && !otherNodeCanUse([]Volume{v}, node, nodes)
+		isLocal := IsLocalTo(v.Volume, node) && !otherNodeCanUse([]Volume{v}, node, nodes)
 		switch {
 		case isLocal && v.Other:
-			r.OtherLocal = append(r.OtherLocal, v.Claim)
+			r.OtherLocal = append(r.OtherLocal, v.PVC)
 		case isLocal:
-			r.Local = append(r.Local, v.Claim)
+			r.Local = append(r.Local, v.PVC)
 		}
 	}
 	otherLocal := len(r.OtherLocal) > 0
@@ -103,10 +103,10 @@ func containsNode(nodes []corev1.Node, name string) bool {
 	return false
 }
 
-// LocalClaims returns the StatefulPod's PVCs that are lost with its node. An earlier release has stored only NodeLocal.
-func LocalClaims(spod *v1alpha1.StatefulPod) []string {
+// LocalPVCs returns the StatefulPod's PVCs that are lost with its node. An earlier release has stored only NodeLocal.
+func LocalPVCs(spod *v1alpha1.StatefulPod) []string {
 	if len(spod.Status.LocalClaims) == 0 && spod.Status.NodeLocal {
-		return ClaimNames(spod)
+		return PVCNames(spod)
 	}
 	return spod.Status.LocalClaims
 }
@@ -142,9 +142,9 @@ func matchesRequirements(set labels.Set, requirements []corev1.NodeSelectorRequi
 	})
 }
 
-// KeptOn reports whether a PV's data is on that node's own disks: each term of its affinity names the same host. It does not use the
+// IsLocalTo reports whether a PV's data is on that node's own disks: each term of its affinity names the same host. It does not use the
 // Node's labels, because the Node may be gone.
-func KeptOn(volume *corev1.PersistentVolume, node string) bool {
+func IsLocalTo(volume *corev1.PersistentVolume, node string) bool {
 	if volume == nil || node == "" || volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return false
 	}

@@ -38,7 +38,7 @@ func disk(claim string, terms ...corev1.NodeSelectorTerm) Volume {
 	if terms != nil {
 		v.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: terms}}
 	}
-	return Volume{Claim: claim, Volume: v}
+	return Volume{PVC: claim, Volume: v}
 }
 
 func TestLocalClaimsIncludeThoseOfThePodTemplate(t *testing.T) {
@@ -47,7 +47,7 @@ func TestLocalClaimsIncludeThoseOfThePodTemplate(t *testing.T) {
 			{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{"n1"}},
 		}}},
 	}}}}
-	reach := ReachOf([]Volume{{Claim: "pg-1", Volume: onNode, Other: true}, {Claim: "wal", Volume: &corev1.PersistentVolume{}, Other: true}}, "n1", nil)
+	reach := ReachOf([]Volume{{PVC: "pg-1", Volume: onNode, Other: true}, {PVC: "wal", Volume: &corev1.PersistentVolume{}, Other: true}}, "n1", nil)
 	var p Plan
 	toStatus(Input{StatefulPod: &v1alpha1.StatefulPod{}, Reach: &reach}, &p)
 	require.Equal(t, []string{"pg-1"}, p.Status.LocalClaims)
@@ -117,7 +117,7 @@ func TestOfSeveralVolumesAllHaveToBeUsableAndAllHaveToBeLost(t *testing.T) {
 	require.Equal(t, Reach{NodeBound: true, Local: []string{"log-db-0"}}, ReachOf([]Volume{network, local}, "n1", zones()))
 	one, other := disk("a", term(in(corev1.LabelHostname, "n1.example.com", "n2.example.com"))), disk("b", term(in("metadata.name", "n1")), term(in(corev1.LabelTopologyZone, "b")))
 	require.True(t, ReachOf([]Volume{one, other}, "n1", zones()).NodeBound, "each can be used elsewhere, but not both")
-	unread := Volume{Claim: "c"}
+	unread := Volume{PVC: "c"}
 	require.Equal(t, Reach{NodeBound: true}, ReachOf([]Volume{unread}, "n1", zones()))
 	require.Equal(t, Reach{NodeBound: true, Local: []string{"log-db-0"}}, ReachOf([]Volume{unread, local}, "n1", zones()), "what cannot be read is not known to be lost")
 

@@ -41,7 +41,7 @@ type applicationOnNode struct {
 
 // waitingStep is a waiting or denied step, with its first reason.
 type waitingStep struct {
-	Holder
+	BlockingPod
 	since time.Time
 	// systemCode is the reason's code if the operator or the ACM gave it, and not a policy.
 	systemCode string
@@ -57,7 +57,7 @@ func InLine(code string) bool {
 }
 
 // finalCodes are the system's reasons that last until somebody edits something.
-var finalCodes = []string{acmrequest.CodePaused, acmrequest.CodeConflict, acmrequest.CodeNodeGroup, acmrequest.CodeClaimDeleted, acmrequest.CodeNodeDenied}
+var finalCodes = []string{acmrequest.CodePaused, acmrequest.CodeConflict, acmrequest.CodeNodeGroup, acmrequest.CodePVCDeleted, acmrequest.CodeNodeDenied}
 
 // waitingStepsByPod returns, by pod, the waiting steps that would take it down.
 func waitingStepsByPod(operations []v1alpha1.Operation) map[types.NamespacedName][]*waitingStep {
@@ -76,9 +76,9 @@ func waitingStepsByPod(operations []v1alpha1.Operation) map[types.NamespacedName
 			r := s.Reasons[0]
 			key := types.NamespacedName{Namespace: op.Namespace, Name: s.Pod}
 			h := &waitingStep{
-				Holder:     Holder{Namespace: op.Namespace, Set: op.Spec.Set, Pod: s.Pod, Code: r.Code},
-				systemCode: acmrequest.SystemCode(r),
-				prepares:   len(s.Needs) > 0,
+				BlockingPod: BlockingPod{Namespace: op.Namespace, Set: op.Spec.Set, Pod: s.Pod, Code: r.Code},
+				systemCode:  acmrequest.SystemCode(r),
+				prepares:    len(s.Needs) > 0,
 			}
 			h.Final = s.State == v1alpha1.Denied || r.Kind == v1alpha1.KindFinal || slices.Contains(finalCodes, h.systemCode)
 			if op.Status.Since != nil {
@@ -142,7 +142,7 @@ func (p *planner) drainOf(n *node) *drain {
 		return nil
 	}
 	p.classifyMembers(d)
-	lingers := d.stored != nil && maintenance.Emptied(n.Node, nil) && (d.hasStoppedPod() || p.in.Now.Before(d.stored.Began.Add(evictionWindow)))
+	lingers := d.stored != nil && maintenance.IsBeingEmptied(n.Node, nil) && (d.hasStoppedPod() || p.in.Now.Before(d.stored.Began.Add(evictionWindow)))
 	if !wanted && !lingers {
 		return nil
 	}

@@ -14,8 +14,8 @@ import (
 // the other applications up for longer.
 const evictionWindow = 30 * time.Second
 
-// Stops reports whether a request stops a pod because its whole node is being emptied. Only those requests take turns.
-func Stops(m *v1alpha1.MaintenanceWish) bool {
+// TakesTurn reports whether a request stops a pod because its whole node is being emptied. Only those requests take turns.
+func TakesTurn(m *v1alpha1.MaintenanceWish) bool {
 	return m != nil && m.Mode == maintenance.Temporary && m.Emptied && !m.NodeGone
 }
 
@@ -26,7 +26,7 @@ func Whereabouts(s *v1alpha1.StatefulPod, pod *corev1.Pod) (node string, left bo
 		return s.Status.Node, true
 	}
 	g := s.Spec.Grant
-	granted := statefulpod.Open(s) && g.Stage == v1alpha1.StageRemove && g.PodUID == string(pod.UID)
+	granted := statefulpod.HasOpenGrant(s) && g.Stage == v1alpha1.StageRemove && g.PodUID == string(pod.UID)
 	return pod.Spec.NodeName, granted || pod.DeletionTimestamp != nil || statefulpod.Terminal(pod)
 }
 
@@ -34,12 +34,12 @@ func Whereabouts(s *v1alpha1.StatefulPod, pod *corev1.Pod) (node string, left bo
 func leavesInTurn(n *corev1.Node, t *Turn, s *v1alpha1.StatefulPod, pod *corev1.Pod, request *v1alpha1.MaintenanceWish, now time.Time) bool {
 	switch {
 	case request != nil && request.Node == n.Name:
-		return Stops(request)
+		return TakesTurn(request)
 	case maintenance.MarkOf(n) != nil:
 		return maintenance.MarkStops(n, s, pod.Spec.Tolerations) && !maintenance.Ownerless(pod)
 	}
 	evictionExpected := t == nil || now.Before(t.Began.Add(evictionWindow))
-	return evictionExpected && maintenance.Emptied(n, pod.Spec.Tolerations)
+	return evictionExpected && maintenance.IsBeingEmptied(n, pod.Spec.Tolerations)
 }
 
 // Line is the order of the nodes as one application has to keep it.

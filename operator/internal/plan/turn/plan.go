@@ -28,12 +28,12 @@ const (
 type Plan struct {
 	// Writes must be made in this order, and none after one that failed: no application may see a ticket before an earlier one.
 	Writes []Write
-	// Asked are the pods that are to leave a node, and are still there.
-	Asked []Asked
+	// Leaving are the pods that are to leave a node, and are still there.
+	Leaving []LeavingPod
 	// Applications have a pod on a node that is being emptied.
 	Applications map[types.NamespacedName]bool
-	// Open is true if the plan may change by time alone.
-	Open bool
+	// NeedsRequeue is true if the plan may change by time alone.
+	NeedsRequeue bool
 }
 
 // Write gives a Node its turn. A nil Turn removes the annotation.
@@ -42,9 +42,9 @@ type Write struct {
 	Turn *Turn
 }
 
-// Asked is a pod that has to leave its node. Its Code is empty unless it blocks the node.
-type Asked struct {
-	Holder
+// LeavingPod is a pod that has to leave its node. Its Code is empty unless it blocks the node.
+type LeavingPod struct {
+	BlockingPod
 	Node string
 	UID  types.UID
 }
@@ -307,7 +307,7 @@ func (p *planner) fillPlan(plan *Plan) {
 		p.listLeavingPods(plan, d)
 		hasPods := len(d.requested)+len(d.due)+len(d.gone) > 0
 		if hasPods || p.in.Now.Before(d.next.Began.Add(evictionWindow)) {
-			plan.Open = true
+			plan.NeedsRequeue = true
 		}
 		if !equality.Semantic.DeepEqual(d.stored, &d.next) {
 			plan.Writes = append(plan.Writes, Write{d.Node, &d.next})
@@ -319,17 +319,17 @@ func (p *planner) fillPlan(plan *Plan) {
 func (p *planner) listLeavingPods(plan *Plan, d *drain) {
 	named := map[*podCap]bool{}
 	for _, m := range d.requested {
-		asked := Asked{Holder{Namespace: m.Namespace, Set: m.Spec.Set, Pod: m.Name}, d.Name, m.pod.UID}
+		asked := LeavingPod{BlockingPod{Namespace: m.Namespace, Set: m.Spec.Set, Pod: m.Name}, d.Name, m.pod.UID}
 		h := decisiveStep(p.waitingSteps[keyOf(m)])
 		if h != nil && !h.waitsForTurn() {
-			asked.Holder = h.Holder
+			asked.BlockingPod = h.BlockingPod
 			// Near a deadline a blocking pod is listed at once: half of the time may be over in a minute.
 			lasts := !d.next.HasTicket() || IsNear(d.deadlineTime(), p.in.Now) || p.holdTimedOut(&applicationOnNode{applicationCap: m.set.applicationCap, blocker: h}, h.since)
 			if lasts && h.systemCode != acmrequest.CodeNodeDenied && !named[m.set.applicationCap] && len(d.next.Holders) < maxHolders {
 				named[m.set.applicationCap] = true
-				d.next.Holders = append(d.next.Holders, h.Holder)
+				d.next.Holders = append(d.next.Holders, h.BlockingPod)
 			}
 		}
-		plan.Asked = append(plan.Asked, asked)
+		plan.Leaving = append(plan.Leaving, asked)
 	}
 }

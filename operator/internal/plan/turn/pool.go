@@ -183,7 +183,7 @@ func (m *member) isDown() bool {
 
 // isStoppedByGrant reports whether an approved step has taken the pod down, or is about to.
 func (m *member) isStoppedByGrant() bool {
-	return m.Spec.OutOfService || (statefulpod.Open(m.StatefulPod) && statefulpod.Removing(m.Spec.Grant))
+	return m.Spec.OutOfService || (statefulpod.HasOpenGrant(m.StatefulPod) && statefulpod.GrantDisruptsPod(m.Spec.Grant))
 }
 
 // staysDown reports whether the pod, once it has left, may have to wait for a node to open. closed are further nodes that count as not open.
@@ -204,7 +204,7 @@ func (p *Pool) staysDown(m *member, on *node, closed map[*node]bool) bool {
 		zone = on.zoneName()
 	}
 	return !slices.ContainsFunc(p.open[zone], func(n *node) bool {
-		if n == on || closed[n] || maintenance.Emptied(n.Node, spec.Tolerations) || !statefulpod.Selects(m.pod, n.Node) {
+		if n == on || closed[n] || maintenance.IsBeingEmptied(n.Node, spec.Tolerations) || !statefulpod.PodSelectsNode(m.pod, n.Node) {
 			return false
 		}
 		return !hasAntiAffinity || !n.runsPodOf(m.set)

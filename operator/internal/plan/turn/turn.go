@@ -40,15 +40,15 @@ type Turn struct {
 	// Behind names a node that a waiting one has to wait for.
 	Behind string `json:"behind,omitempty"`
 	// Holders are the first few pods that have held the node for a while, at most one of each application.
-	Holders []Holder `json:"holders,omitempty"`
+	Holders []BlockingPod `json:"holders,omitempty"`
 	// Deadline is when the Drainer stops waiting. Forces is true if the node then goes down anyway.
 	Deadline *metav1.Time `json:"deadline,omitempty"`
 	Forces   bool         `json:"forces,omitempty"`
 	Drainer  string       `json:"drainer,omitempty"`
 }
 
-// Holder is a pod that may not leave its node yet.
-type Holder struct {
+// BlockingPod is a pod that may not leave its node yet.
+type BlockingPod struct {
 	Namespace string `json:"namespace"`
 	Set       string `json:"set"`
 	Pod       string `json:"pod"`

@@ -24,8 +24,8 @@ func (s State) LeaseDuration() time.Duration {
 	return shortLease
 }
 
-// HeldLease is a Lease that names another run as its holder.
-type HeldLease struct {
+// ForeignLease is a Lease that names another run as its holder.
+type ForeignLease struct {
 	Renewed  time.Time
 	Duration time.Duration
 	// UnchangedFor is how long this run has watched the Lease without seeing a renewal.
@@ -36,7 +36,7 @@ type HeldLease struct {
 
 // TakeOverIn returns how long it is until the Lease may be taken. Even a Lease that seems long expired is watched first,
 // since the holder's clock may be wrong.
-func (l HeldLease) TakeOverIn(now time.Time) time.Duration {
+func (l ForeignLease) TakeOverIn(now time.Time) time.Duration {
 	wait := max(0, shortLease-l.UnchangedFor)
 	if l.HolderEnded {
 		return wait

@@ -158,7 +158,7 @@ func operatorWaitsFor(m *member) (reason string, final bool) {
 	case a.State == maintenance.Clear:
 		return "", false
 	case a.State != maintenance.Denied && t.WaitsFor() != "":
-		return t.WaitsFor(), slices.ContainsFunc(t.Holders, func(h turn.Holder) bool { return h.Final })
+		return t.WaitsFor(), slices.ContainsFunc(t.Holders, func(h turn.BlockingPod) bool { return h.Final })
 	case a.Reason == "":
 		return "Assent's pods", a.State == maintenance.Denied
 	}

@@ -181,9 +181,9 @@ func TestMake(t *testing.T) {
 	})
 	t.Run("a held node lets the others go first", func(t *testing.T) {
 		f := begin(t, Request{})
-		f.annotate("n0", v1alpha1.AnnotationTurn, turn.Turn{State: turn.Leaving, Holders: []turn.Holder{{Code: "cap.full"}}})
+		f.annotate("n0", v1alpha1.AnnotationTurn, turn.Turn{State: turn.Leaving, Holders: []turn.BlockingPod{{Code: "cap.full"}}})
 		f.requireMarked("n0")
-		f.annotate("n0", v1alpha1.AnnotationTurn, turn.Turn{State: turn.Leaving, Holders: []turn.Holder{{Code: "window.closed"}}})
+		f.annotate("n0", v1alpha1.AnnotationTurn, turn.Turn{State: turn.Leaving, Holders: []turn.BlockingPod{{Code: "window.closed"}}})
 		f.requireMarked("n1")
 		require.False(t, f.node("n0").Spec.Unschedulable)
 	})
@@ -382,14 +382,14 @@ func TestPodsOf(t *testing.T) {
 
 func TestTakeOverIn(t *testing.T) {
 	for name, c := range map[string]struct {
-		lease HeldLease
+		lease ForeignLease
 		want  time.Duration
 	}{
-		"an old Lease is watched first":   {HeldLease{Renewed: start.Add(-time.Hour), Duration: longLease}, shortLease},
-		"and then taken":                  {HeldLease{Renewed: start.Add(-time.Hour), Duration: longLease, UnchangedFor: shortLease}, 0},
-		"a command may still run":         {HeldLease{Renewed: start.Add(-time.Minute), Duration: longLease, UnchangedFor: shortLease}, MaxOutage},
-		"its holder is known to be gone":  {HeldLease{Renewed: start, Duration: longLease, UnchangedFor: shortLease, HolderEnded: true}, 0},
-		"the holder's clock is far ahead": {HeldLease{Renewed: start.Add(time.Hour), Duration: shortLease, UnchangedFor: shortLease}, 0},
+		"an old Lease is watched first":   {ForeignLease{Renewed: start.Add(-time.Hour), Duration: longLease}, shortLease},
+		"and then taken":                  {ForeignLease{Renewed: start.Add(-time.Hour), Duration: longLease, UnchangedFor: shortLease}, 0},
+		"a command may still run":         {ForeignLease{Renewed: start.Add(-time.Minute), Duration: longLease, UnchangedFor: shortLease}, MaxOutage},
+		"its holder is known to be gone":  {ForeignLease{Renewed: start, Duration: longLease, UnchangedFor: shortLease, HolderEnded: true}, 0},
+		"the holder's clock is far ahead": {ForeignLease{Renewed: start.Add(time.Hour), Duration: shortLease, UnchangedFor: shortLease}, 0},
 	} {
 		t.Run(name, func(t *testing.T) { require.Equal(t, c.want, c.lease.TakeOverIn(start)) })
 	}

@@ -29,7 +29,7 @@ func defectOf(n *corev1.Node) string {
 	switch {
 	case n == nil:
 		return "is deleted, and has no Ready successor"
-	case n.DeletionTimestamp != nil, slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return maintenance.OfAutoscaler(t.Key) }):
+	case n.DeletionTimestamp != nil, slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return maintenance.IsAutoscalerTaint(t.Key) }):
 		return "is being deleted"
 	case !maintenance.Ready(n):
 		return "is not Ready"
@@ -204,7 +204,7 @@ func (p *planner) setAsideHeldNode() bool {
 			continue
 		}
 		// A node that has its turn and waits for a cap is on its way: the pods before it are moving.
-		held := slices.ContainsFunc(t.Holders, func(h turn.Holder) bool { return !t.HasTicket() || h.Code != acmrequest.CodeCapFull })
+		held := slices.ContainsFunc(t.Holders, func(h turn.BlockingPod) bool { return !t.HasTicket() || h.Code != acmrequest.CodeCapFull })
 		if held {
 			m.setAside = true
 			p.giveBack(m, EventGivenBack, "is postponed: it waits for "+t.WaitsFor())

@@ -258,7 +258,7 @@ func (c *cluster) moveGuardedPods(m *machine) maintenance.Answer {
 		answer.State = maintenance.Waiting
 		answer.Pods++
 		if m.held {
-			annotate(&m.Node, v1alpha1.AnnotationTurn, turn.Turn{State: turn.Leaving, Holders: []turn.Holder{{Pod: string(p.uid), Code: "window.closed"}}})
+			annotate(&m.Node, v1alpha1.AnnotationTurn, turn.Turn{State: turn.Leaving, Holders: []turn.BlockingPod{{Pod: string(p.uid), Code: "window.closed"}}})
 		} else if m.Spec.Unschedulable {
 			c.evict(p)
 		}

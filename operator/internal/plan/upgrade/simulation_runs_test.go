@@ -122,7 +122,7 @@ func (s *simulation) acquireLease(p *process) {
 		return
 	}
 	if holder := s.lease.holder; holder != nil {
-		held := upgrade.HeldLease{Renewed: s.lease.renewed, Duration: s.lease.duration, UnchangedFor: s.now.Sub(p.watchedSince), HolderEnded: holder.ended && s.oneHost}
+		held := upgrade.ForeignLease{Renewed: s.lease.renewed, Duration: s.lease.duration, UnchangedFor: s.now.Sub(p.watchedSince), HolderEnded: holder.ended && s.oneHost}
 		if held.TakeOverIn(s.now) > 0 {
 			return
 		}

@@ -81,7 +81,7 @@ func (e Editor) refuseIfGroup(ctx context.Context, key client.ObjectKey) error {
 	_ = e.Client.List(ctx, sets, client.InNamespace(key.Namespace)) //nolint:errcheck // the list only improves an error message
 	for i := range sets.Items {
 		s := &sets.Items[i]
-		if guard.IsGroup(s) && (s.Name == key.Name || strings.HasSuffix(guard.Maker(s), " "+key.Name)) {
+		if guard.IsGroup(s) && (s.Name == key.Name || strings.HasSuffix(guard.PodCreator(s), " "+key.Name)) {
 			return fmt.Errorf("the pods of %s have no label to remove, since Policy %s selects them; narrow its spec.targets, or end the guard of all that it selects: %s",
 				key.Name, s.Spec.Policy, e.Shell.Kubectl(key.Namespace, "delete", "policies.assent.dev", s.Spec.Policy))
 		}

@@ -52,7 +52,7 @@ func (e Editor) Override(ctx context.Context, set *snapshot.Set, o Override) (st
 	}
 	parsed, err := override.Parse(string(text)) // the webhook checks the same, but may be down
 	if err == nil {
-		err = override.Missing(parsed, set.Operations)
+		err = override.CheckForcedOperation(parsed, set.Operations)
 	}
 	if err != nil {
 		return "", errors.Unwrap(err) // without the annotation's name

@@ -222,7 +222,7 @@ func (r Rebuilder) chooseRebuild(ctx context.Context, set *snapshot.Set, s *v1al
 			return nil, fmt.Errorf("reading the PVCs of %s: %w", s.Name, err)
 		}
 		names = append(names, pvc.Name)
-		request.ClaimUIDs = append(request.ClaimUIDs, string(pvc.UID))
+		request.PVCUIDs = append(request.PVCUIDs, string(pvc.UID))
 		for _, difference := range rebuild.Differences(pvc, &template.Spec) {
 			differences = append(differences, pvc.Name+" has "+difference)
 		}

@@ -29,7 +29,7 @@ type guardedSource struct {
 func (s guardedSource) getStatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	if set := s.set.LiStatefulSet; guard.IsGroup(set) {
 		return nil, fmt.Errorf("%s is a group of pods that Policy %s selects, and Assent holds only their drains; %s rolls and scales them, so make the change there",
-			set.Name, set.Spec.Policy, guard.Maker(set))
+			set.Name, set.Spec.Policy, guard.PodCreator(set))
 	}
 	if kind := s.set.WorkloadKind(); kind != guard.StatefulSetKind.Kind {
 		return nil, fmt.Errorf("%s is a %s, and this command knows only the fields of StatefulSets and LiStatefulSets", s.set.Name, kind)

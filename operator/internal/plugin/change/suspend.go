@@ -138,7 +138,7 @@ func (e Editor) releasePods(ctx context.Context, set *snapshot.Set) (needs []str
 // deletePDB deletes the PDB that the operator has created for a stand-in. The operator creates it again after the suspension.
 func (e Editor) deletePDB(ctx context.Context, set *snapshot.Set) error {
 	pdb := &policyv1.PodDisruptionBudget{}
-	found, err := kube.Get(ctx, e.Client, client.ObjectKey{Namespace: set.Namespace, Name: listatefulset.BudgetName(set.LiStatefulSet)}, pdb)
+	found, err := kube.Get(ctx, e.Client, client.ObjectKey{Namespace: set.Namespace, Name: listatefulset.PDBName(set.LiStatefulSet)}, pdb)
 	if !found || !metav1.IsControlledBy(pdb, set.LiStatefulSet) {
 		return err
 	}

@@ -97,7 +97,7 @@ func (e Editor) IsEnforced(ctx context.Context, namespace string, names []string
 		if err := e.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, set); err != nil {
 			return false, client.IgnoreNotFound(err) // the operator replaces the stand-in
 		}
-		_, holds := guard.Held(set)
+		_, holds := guard.FullyGuardedWorkload(set)
 		if set.StandsIn() && (guard.Observes(set) || !holds) {
 			return false, nil
 		}

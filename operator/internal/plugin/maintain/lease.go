@@ -97,7 +97,7 @@ func (l *lease) awaitExpiry(ctx context.Context, out *progress) (err error) {
 	if err != nil || holder == "" {
 		return err
 	}
-	held := upgrade.HeldLease{
+	held := upgrade.ForeignLease{
 		Renewed:  ptr.Deref(l.object.Spec.RenewTime, metav1.MicroTime{}).Time,
 		Duration: time.Duration(ptr.Deref(l.object.Spec.LeaseDurationSeconds, 0)) * time.Second,
 	}

@@ -70,5 +70,5 @@ func (s *survey) isOnDisksOf(volume *corev1.PersistentVolume, node string) bool 
 		used := slices.ContainsFunc(s.on[node], func(r *resident) bool { return slices.Contains(r.volumes, volume) })
 		return volume.Spec.HostPath != nil && used
 	}
-	return statefulpod.KeptOn(volume, node) && canAttach(volume, s.byName[node])
+	return statefulpod.IsLocalTo(volume, node) && canAttach(volume, s.byName[node])
 }

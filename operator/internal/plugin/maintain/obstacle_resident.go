@@ -106,12 +106,12 @@ func (r *resident) waitsForNode() bool {
 	if r.member != nil {
 		return r.member.StatefulPod.Status.NodeBound || maintenance.WaitsForNode(r.member.Set, r.member.StatefulPod)
 	}
-	onLocalDisk := slices.ContainsFunc(r.keptVolumes(), func(v *corev1.PersistentVolume) bool { return statefulpod.KeptOn(v, r.node) })
+	onLocalDisk := slices.ContainsFunc(r.keptVolumes(), func(v *corev1.PersistentVolume) bool { return statefulpod.IsLocalTo(v, r.node) })
 	return onLocalDisk || r.volumesUnknown
 }
 
 func canAttach(volume *corev1.PersistentVolume, n *corev1.Node) bool {
-	return volume.Spec.NodeAffinity == nil || statefulpod.Selects(podRequiring(nil, volume.Spec.NodeAffinity.Required), n)
+	return volume.Spec.NodeAffinity == nil || statefulpod.PodSelectsNode(podRequiring(nil, volume.Spec.NodeAffinity.Required), n)
 }
 
 // podRequiring returns a pod that has only this node selector and this required node affinity.

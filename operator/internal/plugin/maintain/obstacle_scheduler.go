@@ -162,7 +162,7 @@ func (s *scheduler) computeConstraints(r *resident) {
 	successor := r.successorPod()
 	for _, n := range s.nodes {
 		tolerated := len(maintenance.ClosingTaints(n.Spec.Taints, r.Spec.Tolerations)) == 0
-		if tolerated && statefulpod.Selects(successor, n) && r.volumesAllow(n) {
+		if tolerated && statefulpod.PodSelectsNode(successor, n) && r.volumesAllow(n) {
 			r.eligible = append(r.eligible, n)
 		}
 	}

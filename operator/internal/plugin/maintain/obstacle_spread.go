@@ -179,10 +179,10 @@ func (s *scheduler) domainsWithinSkew(r *resident, c *corev1.TopologySpreadConst
 // countsForSpread reports whether the constraint's nodeAffinityPolicy and nodeTaintsPolicy include the node.
 func countsForSpread(r *resident, c *corev1.TopologySpreadConstraint, n *corev1.Node) bool {
 	honorsAffinity := ptr.Deref(c.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) == corev1.NodeInclusionPolicyHonor
-	if honorsAffinity && !statefulpod.Selects(r.successorPod(), n) {
+	if honorsAffinity && !statefulpod.PodSelectsNode(r.successorPod(), n) {
 		return false
 	}
 	honorsTaints := ptr.Deref(c.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) == corev1.NodeInclusionPolicyHonor
-	closed := n.Name == r.node || maintenance.Emptied(n, r.Spec.Tolerations)
+	closed := n.Name == r.node || maintenance.IsBeingEmptied(n, r.Spec.Tolerations)
 	return !honorsTaints || !closed
 }

@@ -72,7 +72,7 @@ func (r *Reporter) addPodCauses(ctx context.Context, answer *Why, set *snapshot.
 	// An unhealthy member of an idle set would block the next drain. For a node, checking that would cost a call for each set of the cluster.
 	readsMembers := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionMembersVisible) != nil
 	showsSickMembers := readsMembers && len(pods) == 0 && !strings.HasPrefix(answer.Subject, "node/")
-	if showsSickMembers || slices.ContainsFunc(pods, func(p Pod) bool { return p.own.Follows() }) {
+	if showsSickMembers || slices.ContainsFunc(pods, func(p Pod) bool { return p.own.FollowsFromDownPod() }) {
 		causes = set.Causes(r.Shell, r.unhealthyMembers(ctx, set))
 	}
 	if showsSickMembers {
@@ -81,7 +81,7 @@ func (r *Reporter) addPodCauses(ctx context.Context, answer *Why, set *snapshot.
 	first := map[string]int{}
 	for i := range pods {
 		p := &pods[i]
-		root := causes.Root(p.Name, p.step)
+		root := causes.RootCause(p.Name, p.step)
 		answer.Outcome = worseOutcome(answer.Outcome, p.outcome())
 		key := root.Code
 		if !strings.HasPrefix(root.Subject, "pod/") {

@@ -27,7 +27,7 @@ func (r *Reporter) previewLostDisk(ctx context.Context, preview *Preview, a *App
 	case rebuild.HasConsent(set.LiStatefulSet, p):
 		note += ", and the member is rebuilt"
 	case rebuild.Refusal(set.LiStatefulSet) == "":
-		note += fmt.Sprintf("; to have it rebuilt, annotate %s with %s=%s", guard.Edited(set.LiStatefulSet), guard.Option("disruption.lostDisk"), v1alpha1.LostDiskRebuild)
+		note += fmt.Sprintf("; to have it rebuilt, annotate %s with %s=%s", guard.EditTarget(set.LiStatefulSet), guard.Option("disruption.lostDisk"), v1alpha1.LostDiskRebuild)
 	}
 	held := r.lostDiskVerdict(ctx, set, in, p)
 	at := slices.IndexFunc(a.Steps, func(s Step) bool { return s.Pod == p.Name })

@@ -45,6 +45,6 @@ func (r *Reporter) noteOperatorDown(ctx context.Context, set *snapshot.Set) bool
 // isBeingEmptied reports whether the node is cordoned, or tainted by an autoscaler or for maintenance.
 func isBeingEmptied(node *corev1.Node) bool {
 	return node.Spec.Unschedulable || slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
-		return maintenance.OfAutoscaler(t.Key) || t.Key == v1alpha1.AnnotationMaintenance
+		return maintenance.IsAutoscalerTaint(t.Key) || t.Key == v1alpha1.AnnotationMaintenance
 	})
 }

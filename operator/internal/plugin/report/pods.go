@@ -106,7 +106,7 @@ func podsOf(set *snapshot.Set, causes *cause.Finder) []Pod {
 	}
 	for i := range pods {
 		p := &pods[i]
-		p.own = causes.Own(p.Name, p.step)
+		p.own = causes.OwnCause(p.Name, p.step)
 		p.Message = p.own.Message
 		p.EndsWhen = p.own.EndsWhen()
 		if p.own.Code != cause.CodeUnderWay {

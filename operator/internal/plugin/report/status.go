@@ -206,7 +206,7 @@ func (r *Reporter) statusOfSet(s *snapshot.Set) Set {
 		set.WaitingFor = strings.Join(s.LeftBySuspension(), "; ")
 	}
 	if s.StatusIsStale() {
-		set.Summary = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: causes.Behind().Message}
+		set.Summary = v1alpha1.Summary{State: string(v1alpha1.Waiting), WaitingFor: causes.StaleStatusCause().Message}
 		set.Cause = nil
 	}
 	set.Outcome = outcomeOf(s, set.Pods, causes)

@@ -131,8 +131,8 @@ func (r *Reporter) addSetCauses(ctx context.Context, a *Why, set *snapshot.Set) 
 	causes := set.Causes(r.Shell, nil)
 	all := causes.OfSet()
 	if set.StatusIsStale() {
-		all = []cause.Cause{causes.Behind()}
-	} else if order := causes.TopDown(); len(a.Causes) > 0 && order.Subject != "" {
+		all = []cause.Cause{causes.StaleStatusCause()}
+	} else if order := causes.TopDownCause(); len(a.Causes) > 0 && order.Subject != "" {
 		all = append(all, order)
 	}
 	for _, c := range all {
@@ -335,7 +335,7 @@ func (r *Reporter) addNodeTurn(a *Why, node *corev1.Node) {
 // addMaintenanceAnswer adds the operator's answer to a node's mark. It adds a cause only if the pods' causes do not cover it.
 func (r *Reporter) addMaintenanceAnswer(a *Why, node *corev1.Node) {
 	answer := maintenance.AnswerOf(node)
-	if answer == nil || !maintenance.Answers(node) {
+	if answer == nil || !maintenance.NeedsAnswer(node) {
 		return
 	}
 	a.Note = fmt.Sprintf("is under maintenance: %s, with %d of Assent's pods left", answer.State, answer.Pods)

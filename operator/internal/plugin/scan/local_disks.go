@@ -41,7 +41,7 @@ func podsOnLocalDisks(ctx context.Context, r client.Reader, where client.InNames
 		p := &pods[i]
 		isLocal := func(v corev1.Volume) bool {
 			c := v.PersistentVolumeClaim
-			return c != nil && statefulpod.KeptOn(byPVC[types.NamespacedName{Namespace: p.Namespace, Name: c.ClaimName}], p.Spec.NodeName)
+			return c != nil && statefulpod.IsLocalTo(byPVC[types.NamespacedName{Namespace: p.Namespace, Name: c.ClaimName}], p.Spec.NodeName)
 		}
 		if slices.ContainsFunc(p.Spec.Volumes, isLocal) {
 			local[client.ObjectKeyFromObject(p)] = true

@@ -68,7 +68,7 @@ func (s *Set) Causes(shell cause.Shell, unhealthy map[string]cause.Sickness) *ca
 func (s *Set) causeInput(shell cause.Shell, unhealthy map[string]cause.Sickness) cause.Input {
 	in := cause.Input{Set: s.LiStatefulSet, StatefulPods: s.StatefulPods, Pods: s.pods, Nodes: s.nodes, Shell: shell, Unhealthy: unhealthy, Network: s.Network}
 	if w := s.Workload; w != nil {
-		in.TopDown = guard.FromTheTop(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision
+		in.TopDown = guard.UpdatesTopDown(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision
 	}
 	in.Policies = s.Policies
 	for i := range s.Operations {

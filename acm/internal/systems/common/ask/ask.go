@@ -44,9 +44,9 @@ type Answer[T any] struct {
 	Failure string
 }
 
-// Unanswered fills in the member of a pod that gave no answer. With Refused the member is unhealthy, and otherwise its health
+// FillUnanswered fills in the member of a pod that gave no answer. With Refused the member is unhealthy, and otherwise its health
 // is unknown. The given fields are unknown in both cases.
-func (a Answer[T]) Unanswered(m *facts.Member, fields ...string) {
+func (a Answer[T]) FillUnanswered(m *facts.Member, fields ...string) {
 	m.SetUnknown(cmp.Or(a.Refused, a.Failure), fields...)
 	if a.Refused == "" {
 		m.SetUnknown(a.Failure, "healthy", "caught_up")
@@ -59,8 +59,8 @@ func (a Answer[T]) Unanswered(m *facts.Member, fields ...string) {
 	m.CaughtUp = new(false)
 }
 
-// Errs reports whether the query failed with an error. A time-out and a closed port do not count: they indicate a member that hangs.
-func (a Answer[T]) Errs() bool {
+// EndedInError reports whether the query failed with an error. A time-out and a closed port do not count: they indicate a member that hangs.
+func (a Answer[T]) EndedInError() bool {
 	return a.Failure != "" && !strings.HasPrefix(a.Failure, timedOutPrefix) && !strings.HasPrefix(a.Failure, NotListening)
 }
 

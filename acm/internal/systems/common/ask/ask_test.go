@@ -137,8 +137,8 @@ func TestAReadyPodThatRefusesIsUnknownAndNamesThePort(t *testing.T) {
 	members := map[string]*facts.Member{}
 	for pod, a := range answers {
 		members[pod] = &facts.Member{Unknown: map[string]string{}}
-		a.Unanswered(members[pod])
-		require.False(t, a.Errs())
+		a.FillUnanswered(members[pod])
+		require.False(t, a.EndedInError())
 	}
 	require.Nil(t, members["ready"].Healthy)
 	require.Equal(t, "nothing listens at the pod's address, on port 9094", members["ready"].Unknown["healthy"])
@@ -157,7 +157,7 @@ func TestAnErrorThatNamesTheDiskIsADiskError(t *testing.T) {
 		`no answer within 1s`: false,
 	} {
 		m := &facts.Member{Unknown: map[string]string{}}
-		ask.Answer[string]{Failure: failure}.Unanswered(m)
+		ask.Answer[string]{Failure: failure}.FillUnanswered(m)
 		require.Equal(t, isDisk, m.DiskError != "", failure)
 	}
 }

@@ -10,8 +10,8 @@ import (
 // Each is a complete collector for a system whose pods all get the same query. A collection never fails as a whole: what
 // a pod does not report is unknown.
 type Each[T any] struct {
-	// Question reads the state of one pod. It runs for all pods in parallel, and ends after Timeout.
-	Question func(ctx context.Context, p *facts.Pod) (*T, error)
+	// Query reads the state of one pod. It runs for all pods in parallel, and ends after Timeout.
+	Query func(ctx context.Context, p *facts.Pod) (*T, error)
 	// Facts turns the answers into facts. It uses no network, so tests can pass recorded answers.
 	Facts func(s *facts.Snapshot, answers map[string]Answer[T], now time.Time) *facts.Facts
 	// Free closes connections. It may be nil.
@@ -20,7 +20,7 @@ type Each[T any] struct {
 
 // Collect queries every running pod and returns the facts.
 func (e *Each[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	f := e.Facts(s, Pods(ctx, s, e.Question), now)
+	f := e.Facts(s, Pods(ctx, s, e.Query), now)
 	for _, m := range f.Members {
 		if m.Lag != nil && !isFinite(*m.Lag) { // a server says NaN, or the difference of two numbers is too large
 			m.Lag = nil

@@ -38,7 +38,7 @@ func (r Replay[T]) Recorder(t *testing.T) *Recorder[T] {
 // Collect queries all pods, remembers their answers, and returns the facts.
 func (r *Recorder[T]) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	r.pods = s
-	r.last = ask.Pods(ctx, s, r.Question)
+	r.last = ask.Pods(ctx, s, r.Query)
 	return r.Facts(s, r.last, now), nil
 }
 
@@ -51,7 +51,7 @@ func (r *Recorder[T]) Keep(t *testing.T, name string) map[string]ask.Answer[T] {
 			first = false
 			return r.last
 		}
-		return ask.Pods(t.Context(), r.pods, r.Question)
+		return ask.Pods(t.Context(), r.pods, r.Query)
 	})
 	return r.last
 }
@@ -67,7 +67,7 @@ type Replay[T any] struct {
 // Check compares the pods' answers with the recorded case: see Recordings.Check.
 func (r Replay[T]) Check(t *testing.T, name string, pods *facts.Snapshot) {
 	t.Helper()
-	query := r.Recorder(t).Question
+	query := r.Recorder(t).Query
 	r.Recordings.Check(t, name, func() any { return ask.Pods(t.Context(), pods, query) })
 }
 

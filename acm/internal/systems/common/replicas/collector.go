@@ -16,7 +16,7 @@ import (
 func Collector[T any](query func(context.Context, *facts.Pod) (*T, error), describe func(*T) *Server) *ask.Each[T] {
 	past := &history{}
 	return &ask.Each[T]{
-		Question: query,
+		Query: query,
 		Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[T], now time.Time) *facts.Facts {
 			l := &topology{pods: s.Pods(), servers: map[string]*Server{}, unanswered: map[string]ask.Answer[Server]{}}
 			for pod, a := range answers {

@@ -48,9 +48,9 @@ func (l *topology) unansweredMember(pod string, a ask.Answer[Server]) *facts.Mem
 	if pod == l.busyPrimary {
 		m = l.asPrimary(newMember("", true, true))
 	} else {
-		a.Unanswered(m, "role", "lag")
+		a.FillUnanswered(m, "role", "lag")
 	}
-	if a.Errs() {
+	if a.EndedInError() {
 		m.Error = a.Failure
 	}
 	return m
