@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// checked are the packages below operator/internal that have been renamed. Add a package once it passes.
-var checked = []string{"controller/operation", "plan/operation", "plan/guard", "diagnose/cause", "kube", "webhook", "webhook/certificate"}
+// checkedTests are the packages below operator/internal whose tests follow the rule too.
+var checkedTests = []string{"controller/operation", "plan/operation", "plan/guard", "diagnose/cause", "kube", "webhook", "webhook/certificate"}
 
 // refused maps words to what to write instead. Words with a proper use in Kubernetes, such as kind and guard, are left to reviews.
 var refused = map[string]string{
@@ -37,8 +37,13 @@ var refused = map[string]string{
 	"most":                           "max",
 }
 
-// released are methods that programs reach through chain.Options, so they keep their names.
-var released = map[string]bool{"ClaimNames": true, "ToClaim": true}
+// released are names of internal packages that users reach through package chain.
+var released = map[string]bool{"ClaimNames": true, "ToClaim": true, "Question": true}
+
+// isPublic reports whether users may rely on the name, which therefore stays.
+func isPublic(path string, name *ast.Ident) bool {
+	return released[name.Name] || (name.IsExported() && !strings.Contains(path, "/internal/"))
+}
 
 // word matches one word of a name in camel case. It skips acronyms.
 var word = regexp.MustCompile(`[A-Z]?[a-z]+`)
@@ -52,7 +57,7 @@ func problems(t *testing.T, path, source string) (found []string) {
 		for _, name := range declared(node) {
 			for _, w := range word.FindAllString(name.Name, -1) {
 				for words, instead := range refused {
-					if !released[name.Name] && strings.Contains("|"+words+"|", "|"+strings.ToLower(w)+"|") {
+					if !isPublic(path, name) && strings.Contains("|"+words+"|", "|"+strings.ToLower(w)+"|") {
 						found = append(found, files.Position(name.Pos()).String()+": "+name.Name+": instead of "+w+", write "+instead)
 					}
 				}
@@ -89,20 +94,20 @@ func declared(node ast.Node) (names []*ast.Ident) {
 }
 
 func TestNames(t *testing.T) {
-	for _, pkg := range checked {
-		t.Run(pkg, func(t *testing.T) {
-			paths, err := filepath.Glob(filepath.Join("../../operator/internal", pkg, "*.go"))
-			require.NoError(t, err)
-			require.NotEmpty(t, paths)
-			var found []string
-			for _, path := range paths {
-				source, err := os.ReadFile(path)
-				require.NoError(t, err)
-				found = append(found, problems(t, path, string(source))...)
-			}
-			require.Empty(t, strings.Join(found, "\n"))
-		})
+	paths := productFiles(t)
+	for _, pkg := range checkedTests {
+		tests, err := filepath.Glob(filepath.Join(root, "operator/internal", pkg, "*_test.go"))
+		require.NoError(t, err)
+		require.NotEmpty(t, tests, pkg)
+		paths = append(paths, tests...)
 	}
+	var found []string
+	for _, path := range paths {
+		source, err := os.ReadFile(path)
+		require.NoError(t, err)
+		found = append(found, problems(t, path, string(source))...)
+	}
+	require.Empty(t, strings.Join(found, "\n"))
 }
 
 func TestProblems(t *testing.T) {
