@@ -34,7 +34,7 @@ test_stopping_is_not_deleting if {
 	d := ask({"operation": {"deletes_data": true}})
 	testing.expect(d, "deny", {"stop.deletes_data"})
 	some r in d.reasons
-	contains(r.message, "write Retain")
+	contains(r.message, "set it to Retain")
 	testing.expect(ask({"operation": {"deletes_data": true}, "sets": {"db": {"replicas": 2}}}), "approve", set())
 }
 
