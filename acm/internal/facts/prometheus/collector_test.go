@@ -79,7 +79,7 @@ func TestAValueMayBeOfBeforeThePodCameBack(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, *f.Members["db-0"].Healthy)
 	require.Nil(t, f.Members["db-1"].Healthy)
-	require.Contains(t, f.Members["db-1"].Unknown["healthy"], "of before")
+	require.Contains(t, f.Members["db-1"].Unknown["healthy"], "may be older than that")
 }
 
 func TestQueriesBecomeRawFacts(t *testing.T) {
