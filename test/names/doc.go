@@ -1,2 +1,2 @@
-// Package names checks that identifiers use the words of Kubernetes, and not the project's former private ones.
+// Package names checks that the product is plain to read: its identifiers use the words of Kubernetes, and no line hides a statement.
 package names

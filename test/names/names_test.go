@@ -37,8 +37,8 @@ var refused = map[string]string{
 	"most":                           "max",
 }
 
-// released are names of internal packages that users reach through package chain.
-var released = map[string]bool{"ClaimNames": true, "ToClaim": true, "Question": true}
+// released are names of internal packages that users reach through the packages chain and inprocess.
+var released = map[string]bool{"ClaimNames": true, "ToClaim": true, "Question": true, "OldClaim": true, "OldClaims": true, "ClaimAge": true}
 
 // isPublic reports whether users may rely on the name, which therefore stays.
 func isPublic(path string, name *ast.Ident) bool {

@@ -62,7 +62,7 @@ func runExplain(ctx context.Context, in io.Reader, out io.Writer, o explainOptio
 	if err != nil {
 		return err
 	}
-	if r.Question == nil {
+	if r.Input == nil {
 		return explainWithoutPolicy(out, r)
 	}
 	if o.log != "" {

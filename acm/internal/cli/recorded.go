@@ -30,7 +30,7 @@ func otherContractError(contract string) error {
 // may be the opposite of the truth.
 func (s schemas) checkComplete(r *decisionlog.Record) error {
 	var input any
-	if err := json.Unmarshal(r.Asked, &input); err != nil {
+	if err := json.Unmarshal(r.RawInput, &input); err != nil {
 		return fmt.Errorf("reading the request of %s: %w", r.ID, err)
 	}
 	for _, v := range s.findViolations("input", input) {

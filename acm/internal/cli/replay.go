@@ -133,7 +133,7 @@ func (t *replayTally) replayRecord(ctx context.Context, table io.Writer, p *engi
 	case r.Application.Policy != t.policy:
 		t.otherPolicies[r.Application.Policy]++
 		return nil
-	case r.Question == nil:
+	case r.Input == nil:
 		t.withoutPolicy++
 		return nil
 	case hasOtherContract(r):

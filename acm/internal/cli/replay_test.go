@@ -136,12 +136,12 @@ func TestReplayDoesNotGuess(t *testing.T) {
 		"another collector": {
 			then: bundletest.Bundle("app"),
 			now:  bundletest.Bundle("app").With(bundletest.Files{".manifest": strings.Replace(bundletest.Manifest("app"), `"kubernetes"`, `"etcd": {"max_age_seconds": 5}, "kubernetes"`, 1)}),
-			want: "2 not known\nnot known (2): collected was kubernetes, and this bundle wants etcd, kubernetes\n",
+			want: "2 not known\nnot known (2): the decision was made with the collectors kubernetes, and this bundle needs etcd, kubernetes\n",
 		},
 		"other groups": {
 			then: bundletest.Bundle("app"),
 			now:  bundletest.Bundle("app").With(bundletest.Files{".manifest": strings.Replace(bundletest.Manifest("app"), `"collectors"`, `"groups": {"tier": {"labels": ["tier"]}}, "collectors"`, 1)}),
-			want: "2 not known\nnot known (2): the manifest's groups were others\n",
+			want: "2 not known\nnot known (2): the decision was made with other groups than this bundle's manifest declares\n",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -88,7 +88,7 @@ type batch struct {
 	policy   contract.Policy
 	snapshot *facts.Snapshot
 	fresh    freshness
-	cap      decision.Budget
+	cap      decision.CapUsage
 	// tooNew is the fault that allows a new leader only to add pods. It is nil if the leader may do everything.
 	tooNew *decision.SystemError
 	// locked are the steps in flight, by pod. Only a preview sets it: an operator leaves steps on such pods out of its request.
@@ -124,10 +124,10 @@ func (ev *Evaluator) newBatch(ctx context.Context, s *decision.State, p contract
 	}
 	b := &batch{
 		Evaluator: ev, policy: p, snapshot: snapshot, fresh: newFreshness(p.Manifest(), s, snapshot, ev.flight.changedAt, now),
-		cap: decision.NewBudget(s.Caps), unchanged: ev.previous.isUnchangedIn(current), viewsWithout: map[string]factsView{},
+		cap: decision.NewCapUsage(s.Caps), unchanged: ev.previous.isUnchangedIn(current), viewsWithout: map[string]factsView{},
 		cached: make(map[decision.Step]*cachedResult, len(ev.cached)), deadline: now.Add(ev.timeForBatch(ctx)),
 		inputs: decision.Batch{
-			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options, Unasked: ev.unasked.Pods(s.Backlog),
+			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options, BacklogPods: ev.unasked.Pods(s.Backlog),
 		},
 	}
 	ev.previous = current

@@ -53,7 +53,7 @@ type Evaluator struct {
 	observed     observedHistory
 	flight       flightTracker
 	view         *decision.View
-	unasked      decision.Unasked
+	unasked      decision.BacklogCache
 	cached       map[decision.Step]*cachedResult
 	previous     situation
 	// round numbers the rounds in which every step is evaluated once. A round takes several requests if they run out of time.

@@ -11,8 +11,8 @@ func CheckCondition(source string) error {
 	return err
 }
 
-// Holds reports whether a team's jq program gives true for a body. The program gets a body that is no JSON as a string.
-func Holds(ctx context.Context, namespace, source string, body []byte) (bool, error) {
+// EvaluateCondition reports whether a team's jq program gives true for a body. The program gets a body that is no JSON as a string.
+func EvaluateCondition(ctx context.Context, namespace, source string, body []byte) (bool, error) {
 	m, err := mappingOf(source)
 	if err != nil {
 		return false, err

@@ -33,14 +33,14 @@ func checkBacklog(backlog []Backlog, sets map[string]bool) string {
 // maxSetNameLength is the limit of a label's value in Kubernetes. It bounds memory, since each pod of a backlog repeats the set's name.
 const maxSetNameLength = 63
 
-// Unasked caches the pod names of a backlog, which changes far less often than requests come. The zero value is empty.
-type Unasked struct {
+// BacklogCache caches the pod names of a backlog, which changes far less often than requests come. The zero value is empty.
+type BacklogCache struct {
 	backlog []Backlog
 	pods    []string
 }
 
 // Pods returns the names of the backlog's pods, sorted and without duplicates. The caller must not change them.
-func (u *Unasked) Pods(backlog []Backlog) []string {
+func (u *BacklogCache) Pods(backlog []Backlog) []string {
 	same := func(a, b Backlog) bool {
 		return a.Set == b.Set && slices.Equal(a.Indices, b.Indices) && slices.Equal(a.Pods, b.Pods)
 	}

@@ -11,9 +11,9 @@ type Cap struct {
 	Taken []string
 }
 
-// Budget tracks how full each cap is while one request is decided. The key is the set, or "" for the application.
+// CapUsage tracks how full each cap is while one request is decided. The key is the set, or "" for the application.
 // It only adds the request's approvals to the operator's count, so that the ACM gives no approval that the operator would not act on.
-type Budget map[string]*capCount
+type CapUsage map[string]*capCount
 
 // capCount is the usage of one cap.
 type capCount struct {
@@ -25,9 +25,9 @@ type capCount struct {
 	fullMessage string
 }
 
-// NewBudget returns the usage before the request's first approval.
-func NewBudget(caps []Cap) Budget {
-	b := make(Budget, len(caps))
+// NewCapUsage returns the usage before the request's first approval.
+func NewCapUsage(caps []Cap) CapUsage {
+	b := make(CapUsage, len(caps))
 	for _, c := range caps {
 		b[c.Set] = &capCount{limit: c.Limit, taken: make(map[string]bool, len(c.Taken))}
 		for _, unit := range c.Taken {
@@ -38,7 +38,7 @@ func NewBudget(caps []Cap) Budget {
 }
 
 // Take counts an approved step against the caps of its set and of the application.
-func (b Budget) Take(i *Instance) {
+func (b CapUsage) Take(i *Instance) {
 	for _, set := range []string{i.Set, ""} {
 		if r := b[set]; r != nil && i.CapUnit != "" {
 			r.taken[i.CapUnit] = true
@@ -49,7 +49,7 @@ func (b Budget) Take(i *Instance) {
 
 // Blocks returns why a cap has no room for the step, or "" if the step fits. first is true for the first step that this cap blocks.
 // The policy's reasons about that step are worth showing too.
-func (b Budget) Blocks(i *Instance) (why string, first bool) {
+func (b CapUsage) Blocks(i *Instance) (why string, first bool) {
 	if i.CapUnit == "" || i.CapExempt {
 		return "", false
 	}

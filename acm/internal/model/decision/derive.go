@@ -18,8 +18,8 @@ type Batch struct {
 	History *History
 	// Options returns the thresholds for a step.
 	Options func(OptionsKey) *Options
-	// Unasked are the pods of the state's backlog, sorted.
-	Unasked []string
+	// BacklogPods are the pods of the state's backlog, sorted.
+	BacklogPods []string
 
 	sets    map[string]*SetRef
 	waiting map[Type][]string
@@ -147,8 +147,8 @@ func (b *Batch) podsWithInstanceOf(t Type) []string {
 			slices.Sort(b.waiting[t])
 			b.waiting[t] = slices.Compact(b.waiting[t])
 		}
-		if len(b.Unasked) > 0 {
-			b.waiting[Deployment] = mergeSorted(b.Unasked, b.waiting[Deployment])
+		if len(b.BacklogPods) > 0 {
+			b.waiting[Deployment] = mergeSorted(b.BacklogPods, b.waiting[Deployment])
 		}
 	}
 	return b.waiting[t]

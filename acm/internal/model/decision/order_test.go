@@ -113,7 +113,7 @@ func TestTheEstimatedCapCountsTheUnavailableAndTheInFlightOnce(t *testing.T) {
 			s.Instances[0].Type = cmp.Or(c.kind, Deployment)
 			s.MaxUnavailable, s.Sets[0].MaxUnavailable = c.limit, c.limit
 			s = s.Estimated(seen(t, c.down...), flight, unix(1).Add(c.since))
-			why, first := NewBudget(s.Caps).Blocks(&s.Instances[0])
+			why, first := NewCapUsage(s.Caps).Blocks(&s.Instances[0])
 			require.Equal(t, c.blocked, why != "", why)
 			require.Equal(t, c.blocked, first)
 		})
@@ -121,7 +121,7 @@ func TestTheEstimatedCapCountsTheUnavailableAndTheInFlightOnce(t *testing.T) {
 }
 
 func TestTheBudgetAddsApprovalsToTheOperatorsCount(t *testing.T) {
-	b := NewBudget([]Cap{{Limit: 2, Taken: []string{"x"}}, {Set: "a", Limit: 1}, {Set: "b", Limit: 2, Taken: []string{"x"}}})
+	b := NewCapUsage([]Cap{{Limit: 2, Taken: []string{"x"}}, {Set: "a", Limit: 1}, {Set: "b", Limit: 2, Taken: []string{"x"}}})
 	of := func(set, unit string) *Instance { return &Instance{Step: Step{Set: set}, CapUnit: unit} }
 	why, _ := b.Blocks(of("a", "node"))
 	require.Empty(t, why)

@@ -64,12 +64,12 @@ func (i *Instance) PreparationCounts() bool { return i.CapUnit != "" && !i.Down 
 
 // Preparations counts the pods that prepare, together with those that already count against the caps.
 type Preparations struct {
-	caps   Budget
+	caps   CapUsage
 	byUnit map[string]Preparing
 }
 
 // NewPreparations counts the pods that the request reports as preparing, and those whose instances have needs.
-func NewPreparations(s *State, b Budget) *Preparations {
+func NewPreparations(s *State, b CapUsage) *Preparations {
 	p := &Preparations{caps: b, byUnit: map[string]Preparing{}}
 	for _, pod := range s.Preparing {
 		p.byUnit[pod.CapUnit] = pod

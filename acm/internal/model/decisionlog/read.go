@@ -69,7 +69,7 @@ func parseLine(line []byte) (*Record, error) {
 	}
 	switch {
 	case err == nil && r.Decision.Verdict != "":
-		r.Asked = raw.Input
+		r.RawInput = raw.Input
 		return r, nil
 	case err != nil && mayBeDecision(line):
 		return nil, err

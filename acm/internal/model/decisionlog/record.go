@@ -31,10 +31,10 @@ type Record struct {
 	// Contract is the version of the policy contract that the input and the facts follow.
 	// It is absent without an input, and in the logs of older ACMs.
 	Contract string `json:"contract,omitempty"`
-	// Question is the policy's input. It is absent if the ACM decided without evaluating the policy.
-	Question *decision.Question `json:"input,omitempty"`
-	// Asked is Input as it was written, in which an absent key differs from false. Only Read sets it.
-	Asked json.RawMessage `json:"-"`
+	// Input is the policy's input. It is absent if the ACM decided without evaluating the policy.
+	Input *decision.Question `json:"input,omitempty"`
+	// RawInput is Input as it was written, in which an absent key differs from false. Only Read sets it.
+	RawInput json.RawMessage `json:"-"`
 	// Collected is what the bundle's manifest collected. It is absent without an input, and in the logs of ACMs that recorded no facts.
 	Collected *Collected `json:"collected,omitempty"`
 	// Facts are what the policy read below data.facts, each path once, and the causes of absent facts.
@@ -148,7 +148,7 @@ func RecordOf(e contract.Entry, mask Mask, maxFactBytes int) Record {
 		ID: e.Decision.ID, Time: e.Time.UTC(), Bundles: BundlesOf(a.Policy, e.Decision.BundleRevision),
 		Application: Application{Cluster: a.Cluster, Namespace: a.Namespace, Name: a.Name, Policy: a.Policy},
 		Session:     e.Session, Request: e.Request, Preview: e.Preview,
-		Decision: DecisionOf(e.Decision), Question: e.Question, Forced: forced,
+		Decision: DecisionOf(e.Decision), Input: e.Question, Forced: forced,
 	}
 	if e.Took > 0 {
 		r.Metrics = &Metrics{Evaluation: e.Took.Nanoseconds()}

@@ -110,7 +110,7 @@ func (t Target) checkBody(ctx context.Context, c *v1alpha1.Call, answer *web.Sta
 	if c.SuccessWhen == "" {
 		return nil
 	}
-	holds, err := httpjson.Holds(ctx, t.Application.Namespace, c.SuccessWhen, answer.Body)
+	holds, err := httpjson.EvaluateCondition(ctx, t.Application.Namespace, c.SuccessWhen, answer.Body)
 	switch {
 	case err != nil: // jq's error may quote the body, and with it a credential
 		return fmt.Errorf("successWhen cannot be evaluated; it %w", answer)

@@ -54,7 +54,7 @@ func (r *Replay) whyAbsent(value engine.ReadValue) string {
 		if isBelow(value.Path, "input.target.member") && len(value.Keys) > 2 {
 			d.field = value.Keys[2]
 		}
-		if m := r.record.Question.Target.Member; m != nil && m.Unknown[d.field] != "" {
+		if m := r.record.Input.Target.Member; m != nil && m.Unknown[d.field] != "" {
 			return m.Unknown[d.field]
 		}
 		return r.whyFactAbsent(d.section)
@@ -65,7 +65,7 @@ func (r *Replay) whyAbsent(value engine.ReadValue) string {
 // unknownMember returns an absent fact of another member that went into the count at path, or the zero value.
 func (r *Replay) unknownMember(path string) Read {
 	var fields []string
-	others := r.record.Question.Target.Others
+	others := r.record.Input.Target.Others
 	switch {
 	case others == nil:
 	case isBelow(path, "input.target.others.unknown"):

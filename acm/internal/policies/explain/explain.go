@@ -71,7 +71,7 @@ func Recorded(ctx context.Context, policy contract.Policy, r *decisionlog.Record
 
 // traceIfPossible replays a record with a trace, or returns nil if it cannot. The text is why a reason's rule may not be found.
 func traceIfPossible(ctx context.Context, inForce contract.Policy, r *decisionlog.Record) (*Replay, string) {
-	if r.Question == nil {
+	if r.Input == nil {
 		return nil, "the input of the decision is not kept"
 	}
 	policy, ok := inForce.(*engine.Policy)

@@ -83,7 +83,7 @@ func replayRecord(ctx context.Context, p *engine.Recorded, r *decisionlog.Record
 	d := decision.Decision{ID: r.ID, BundleRevision: p.Revision(), FactsVersion: r.Decision.FactsVersion, Step: decision.Step{
 		Operation: r.Decision.Operation, Type: r.Decision.Type, Stage: r.Decision.Stage, Set: r.Decision.Set, Pod: r.Decision.Pod,
 	}}
-	d.Judgement, d.Parameters = judge.Again(ctx, p, r.Question, nil, recorded)
+	d.Judgement, d.Parameters = judge.Again(ctx, p, r.Input, nil, recorded)
 	return &Replay{Recorded: p, Decision: decisionlog.DecisionOf(d), record: r}
 }
 
@@ -97,7 +97,7 @@ func (r *Replay) Known() error {
 
 // Checks returns the library's checks that were enabled and can object, with their thresholds.
 func (r *Replay) Checks() map[string]any {
-	q := r.record.Question
+	q := r.record.Input
 	checks := maps.Clone(r.Options(q.OptionsKey()).Checks)
 	maps.DeleteFunc(checks, func(name string, options any) bool {
 		return options == false || q.Disabled[name] != nil || !r.Objects(name)

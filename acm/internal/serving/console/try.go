@@ -128,7 +128,7 @@ func (c *Console) runTrial(ctx context.Context, t trial) (out outcome, err error
 	}
 	// Both the evaluation and the test get the input as the ACM would complete it.
 	q.Take(policy.Options(q.OptionsKey()))
-	replay, err := explain.Trace(ctx, policy, &decisionlog.Record{Question: &q, Facts: []decisionlog.Fact{{Value: json.RawMessage(t.Facts)}}})
+	replay, err := explain.Trace(ctx, policy, &decisionlog.Record{Input: &q, Facts: []decisionlog.Fact{{Value: json.RawMessage(t.Facts)}}})
 	if err != nil {
 		return out, err
 	}
