@@ -45,13 +45,16 @@ func (w *Workload) Above(o metav1.Object) *metav1.OwnerReference {
 
 // Reads reports whether an owner is worth reading: its status, or that of an owner above it, may show that it is busy.
 func (w *Workload) Reads(owner metav1.OwnerReference) bool {
-	if w.resolved.busyWhen == nil {
+	usesDefaults := w.resolved.busyWhen == nil
+	if usesDefaults {
 		return hasBusyDefaults(owner)
 	}
-	return len(w.resolved.busyWhen) > 0
+	return len(w.resolved.busyWhen) > 0 // an empty spec.busyWhen turns the check off
 }
 
-// Owners returns the workload's owner, or those of a group's pods. The stand-in, which may be nil, remembers the owner of a pod that is missing.
+// Owners returns the workload's owner, or the distinct owners of a group's pods. For a group it adds the owners that the stand-in
+// recorded, since their pods may be missing. set is the stand-in, or nil.
+// It returns up to maxOwners+1 owners, so that learnSize can tell that there are too many.
 func (w *Workload) Owners(set *v1alpha1.LiStatefulSet) (owners []metav1.OwnerReference) {
 	add := func(owner *metav1.OwnerReference) {
 		if owner != nil && len(owners) <= maxOwners && !slices.Contains(owners, *owner) {
@@ -65,7 +68,9 @@ func (w *Workload) Owners(set *v1alpha1.LiStatefulSet) (owners []metav1.OwnerRef
 	for i := range w.group.pods {
 		add(ownerOf(&w.group.pods[i]))
 	}
-	if IsGroup(set) && metav1.IsControlledBy(set, w) && set.Spec.Guards.Generation == w.GetGeneration() { // another selector may be about other pods
+	// A stand-in of an earlier generation may have had another selector, and so the owners of other pods.
+	standInIsCurrent := IsGroup(set) && metav1.IsControlledBy(set, w) && set.Spec.Guards.Generation == w.GetGeneration()
+	if standInIsCurrent {
 		for _, owner := range set.Spec.Guards.OwnedBy() {
 			add(&owner)
 		}

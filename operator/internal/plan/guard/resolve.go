@@ -29,8 +29,8 @@ type resolution struct {
 	found bool
 	// observed is true if nothing is held.
 	observed bool
-	// byStandIn is true if only the existing stand-in keeps the workload guarded.
-	byStandIn bool
+	// keptByStandIn is true if only the existing stand-in keeps the workload guarded.
+	keptByStandIn bool
 	// keepsData is true if it does so to protect the PVCs of a scale-in.
 	keepsData bool
 	problem   string
@@ -60,7 +60,7 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	releasesScaleIns := r.observed || noLongerSelected || !w.HoldsBack(v1alpha1.HeldScaleIns)
 	if releasesScaleIns && standInHolds && set.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) && w.wouldLosePVCs() {
 		*r = resolution{
-			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, byStandIn: true, keepsData: true,
+			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, keptByStandIn: true, keepsData: true,
 			holds: set.Spec.Guards.Held(), options: r.options,
 			problem: fmt.Sprintf("no Policy holds scale-ins anymore, but the guard stays: Kubernetes would delete the PVCs of the surplus pods at once; "+
 				"raise spec.replicas to %d, or set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain", w.statefulSet.Status.Replicas),
@@ -105,7 +105,7 @@ func (w *Workload) resolveByTargets(policies Policies, set *v1alpha1.LiStatefulS
 		r.holds = partialHolds(p.Spec.Holds)
 	}
 	if _, err := Targets(p); err != nil {
-		r.byStandIn = true
+		r.keptByStandIn = true
 		r.problem = fmt.Sprintf("Policy %s has an invalid selector, so it keeps guarding this set but selects no new one: %v", p.Name, err)
 	} else if len(all) > 1 && !w.hasPolicyLabel() {
 		r.problem = fmt.Sprintf("Policies %s and %s both select it, and only %[1]s decides; narrow spec.targets of one", p.Name, all[1].Name)

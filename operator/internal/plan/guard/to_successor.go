@@ -12,57 +12,71 @@ import (
 // awaitsRestore reports whether a targeted set's stand-in is back from a backup before its StatefulSet or its Policy. Velero restores
 // custom resources before StatefulSets, and drops owner references. A stand-in that the operator has written always has an owner.
 func awaitsRestore(in Input) bool {
-	if !Targeted(in.Set) || IsGroup(in.Set) || Observes(in.Set) || len(in.Set.OwnerReferences) > 0 || in.Workload.Asks() {
+	restored := holdsTargetedStatefulSet(in.Set) && len(in.Set.OwnerReferences) == 0
+	if !restored || in.Workload.Asks() {
 		return false
 	}
 	p := in.Policies.findByName(in.Set.Spec.Guards.TargetedBy)
 	if p == nil {
-		return true
+		return true // the Policy is not restored yet
 	}
-	return in.Workload == nil && p.Spec.Targets != nil && !onlyObserves(p, true)
+	return in.Workload == nil && keepsHoldingTargets(p)
+}
+
+// holdsTargetedStatefulSet reports whether the set stands in for a StatefulSet that a Policy selects, and is not in mode Observe.
+func holdsTargetedStatefulSet(set *v1alpha1.LiStatefulSet) bool {
+	return Targeted(set) && !IsGroup(set) && !Observes(set)
+}
+
+// keepsHoldingTargets reports whether a Policy has spec.targets, and goes on holding the sets that are already guarded.
+func keepsHoldingTargets(p *v1alpha1.Policy) bool {
+	const alreadyGuarded = true
+	return p.Spec.Targets != nil && !onlyObserves(p, alreadyGuarded)
 }
 
 // awaitsSuccessor reports whether a targeted StatefulSet is deleted while pods of it run. Operators recreate a StatefulSet that way to
 // change an immutable field. The pods' owners do not matter: a successor may have adopted them since the workload was read.
 func awaitsSuccessor(in Input) bool {
 	workloadExists := in.Workload != nil && in.Workload.GetDeletionTimestamp() == nil
-	if workloadExists || !Targeted(in.Set) || IsGroup(in.Set) || Observes(in.Set) {
+	if workloadExists || !holdsTargetedStatefulSet(in.Set) {
 		return false
 	}
 	p := in.Policies.findByName(in.Set.Spec.Guards.TargetedBy)
-	return p != nil && p.Spec.Targets != nil && !onlyObserves(p, true) &&
+	return p != nil && keepsHoldingTargets(p) &&
 		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil })
 }
 
 // planUntilSuccessor keeps the stand-in of a deleted StatefulSet, so that its pods stay held.
 func planUntilSuccessor(in Input) Plan {
 	if !podsAreOrphaned(in) {
-		return Plan{}
+		return Plan{} // the pods still have a controller, so there is no problem to show
 	}
 	return planProblemOnly(in, fmt.Sprintf("the StatefulSet was deleted without its pods, which are held until it is created again; "+
 		"to free them: kubectl delete lss %s -n %s", in.Set.Name, in.Set.Namespace))
 }
 
-// planStandInReplacement removes a stand-in that cannot follow its workload, so that the next plan creates another. In between, only their own
-// label holds the Pods and PVCs of a targeted set. So all get it first, and the next stand-in must be ready to be created.
-func planStandInReplacement(in Input, ended string) Plan {
+// planStandInReplacement removes a stand-in that cannot follow its workload, so that the next plan creates another.
+// While a targeted set has no stand-in, only a label on its Pods and PVCs holds them. So its stand-in is removed only when
+// all of them have the label, and nothing prevents creating the next stand-in.
+func planStandInReplacement(in Input, endedMessage string) Plan {
 	w := in.Workload
-	if w.PolicyHold() != v1alpha1.HoldByTarget || in.Set.Spec.Guards.Hold != v1alpha1.HoldByTarget {
-		return Plan{Remove: true, Ended: ended}
+	staysHeldByTarget := w.PolicyHold() == v1alpha1.HoldByTarget && in.Set.Spec.Guards.Hold == v1alpha1.HoldByTarget
+	if !staysHeldByTarget {
+		return Plan{Remove: true, Ended: endedMessage}
 	}
-	var p Plan
-	labelMembers(in, toMembers(in), &p)
+	var labeling Plan
+	labelMembers(in, toMembers(in), &labeling)
 	switch {
 	case !w.statusIsCurrent():
 		return Plan{}
-	case w.resolved.byStandIn:
+	case w.resolved.keptByStandIn:
 		return planProblemOnly(in, w.resolved.problem)
 	case in.PodsRefused != "":
 		return planProblemOnly(in, in.PodsRefused)
-	case len(p.Pods)+len(p.PVCs) > 0:
-		return Plan{Pods: p.Pods, PVCs: p.PVCs, Again: podRetry}
+	case len(labeling.Pods)+len(labeling.PVCs) > 0:
+		return Plan{Pods: labeling.Pods, PVCs: labeling.PVCs, Again: podRetry}
 	}
-	return Plan{Remove: true, Ended: ended}
+	return Plan{Remove: true, Ended: endedMessage}
 }
 
 // planProblemOnly returns a plan that only shows a problem on the stand-in.

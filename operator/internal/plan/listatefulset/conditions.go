@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -59,9 +60,10 @@ var needsNoAction = map[string]bool{
 	reasonOverrideRemoved: true, reasonNoPodNames: true,
 }
 
-// PreventsStable reports whether a condition keeps its set from being Stable.
+// PreventsStable reports whether a condition keeps its set from being Stable: it needs a user, or PVCs are still growing.
 func PreventsStable(c *metav1.Condition) bool {
-	return !needsNoAction[c.Reason] || c.Reason == reasonPVCsGrowing
+	needsUser := !needsNoAction[c.Reason]
+	return needsUser || c.Reason == reasonPVCsGrowing
 }
 
 // HasOperations reports whether a set's conditions say that an Operation is open, or about to be created.
@@ -102,8 +104,10 @@ var fromACM = map[string]bool{v1alpha1.ConditionPolicyAccepted: true, v1alpha1.C
 // allConditions returns the problem conditions plus Ready and Reconciling, sorted by type. A condition whose status changes gets
 // Input.Now as its transition time.
 func (v *view) allConditions(old, problems []metav1.Condition, waitingFor string) []metav1.Condition {
+	stalled := problems[0] // problemConditions returns Stalled first
+	progress := []metav1.Condition{v.readyCondition(), v.reconcilingCondition(stalled, waitingFor)}
 	var next []metav1.Condition
-	for _, c := range append([]metav1.Condition{v.readyCondition(), v.reconcilingCondition(problems[0], waitingFor)}, problems...) {
+	for _, c := range append(progress, problems...) {
 		if fromACM[c.Type] {
 			next = append(next, c)
 			continue
@@ -112,7 +116,7 @@ func (v *view) allConditions(old, problems []metav1.Condition, waitingFor string
 			c.Message = strings.ToValidUTF8(c.Message[:maxMessage-3], "") + "..."
 		}
 		c.ObservedGeneration = v.in.Set.Generation
-		c.LastTransitionTime = metav1.NewTime(v.in.Now.Truncate(1e9))
+		c.LastTransitionTime = metav1.NewTime(v.in.Now.Truncate(time.Second))
 		if had := meta.FindStatusCondition(old, c.Type); had != nil && had.Status == c.Status {
 			c.LastTransitionTime = had.LastTransitionTime
 		}
@@ -173,9 +177,10 @@ func (v *view) reconcilingCondition(stalled metav1.Condition, waitingFor string)
 func (v *view) stalledCondition() metav1.Condition {
 	denied := v.firstDenial()
 	guard := workload.FactsOf(v.in.Set)
-	problem := cmp.Or(v.firstSpecProblem(), v.facts.services.problem)
+	var problem *specProblem
 	switch {
-	case v.firstSpecProblem() != nil: // already in problem
+	case v.firstSpecProblem() != nil:
+		problem = v.firstSpecProblem()
 	case v.conflict != "":
 		problem = &specProblem{reasonConflict, v.conflict}
 	case guard.Refused != "" || guard.Problem != "":
@@ -192,6 +197,8 @@ func (v *view) stalledCondition() metav1.Condition {
 		problem = &specProblem{reasonNameTaken, v.nameTakenMessage()}
 	case len(v.late) > 0:
 		problem = &specProblem{reasonDeadline, v.late[0].String() + v.moreLateSuffix()}
+	case v.facts.services.problem != nil:
+		problem = v.facts.services.problem
 	}
 	if problem != nil {
 		return newCondition(v1alpha1.ConditionStalled, true, problem.reason, problem.message)

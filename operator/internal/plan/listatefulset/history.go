@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -77,7 +78,7 @@ func toRevisionStatus(in Input, r revisions) []v1alpha1.Revision {
 		return nil
 	}
 	count := countRevisionUses(in)
-	now := metav1.NewTime(in.Now.Truncate(1e9))
+	now := metav1.NewTime(in.Now.Truncate(time.Second))
 	var changed []v1alpha1.Revision
 	for i := range in.Revisions {
 		old := &in.Revisions[i]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -90,7 +91,7 @@ func (v *view) toSummary(old v1alpha1.Summary, problems []metav1.Condition) v1al
 		return s
 	}
 	if s.Since == nil {
-		now := metav1.NewTime(v.in.Now.Truncate(1e9))
+		now := metav1.NewTime(v.in.Now.Truncate(time.Second))
 		s.Since = &now
 	}
 	return s

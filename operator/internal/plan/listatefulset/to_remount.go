@@ -87,23 +87,33 @@ func resizePending(c *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClai
 	return nil
 }
 
-// restartID returns the pod's restart id, including restarts for its volumes. id is the result without those, and requested is
-// the id in spec.restart if that applies to the pod.
+// restartID returns the restart id that the pod should have. If a restart to grow its volumes is due and not approved yet, that is a
+// new remountID. id is what the pod would get without such restarts. requested is the id in the set's spec.restart, or empty if
+// that does not apply to the pod.
 func (r remounts) restartID(p *v1alpha1.StatefulPod, id, requested string) string {
-	approved := remountID.FindStringSubmatch(p.Spec.Restart)
+	approvedSizes, approvedRequest, remountApproved := parseRemountID(p.Spec.Restart)
 	// An approved restart for volumes also fulfills spec.restart. One that was not approved is dropped here, and
 	// is added again below while it is needed.
 	onlyForVolumes := requested == "" && remountID.MatchString(id)
-	approvedCoversRequest := requested != "" && approved != nil && approved[2] == crc32Hex(requested)
+	approvedCoversRequest := requested != "" && remountApproved && approvedRequest == crc32Hex(requested)
 	if onlyForVolumes || approvedCoversRequest {
 		id = p.Spec.Restart
 	}
 	sizes, due := r.sizes[p.Spec.Index]
-	approvedForSizes := id == p.Spec.Restart && approved != nil && approved[1] == sizes
+	approvedForSizes := id == p.Spec.Restart && remountApproved && approvedSizes == sizes
 	if due && !approvedForSizes {
 		return fmt.Sprintf("grow-%s-%s", sizes, crc32Hex(requested))
 	}
 	return id
+}
+
+// parseRemountID returns the two checksums of a remountID. ok is false for any other restart id.
+func parseRemountID(id string) (sizes, request string, ok bool) {
+	match := remountID.FindStringSubmatch(id)
+	if match == nil {
+		return "", "", false
+	}
+	return match[1], match[2], true
 }
 
 func crc32Hex(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text))) }

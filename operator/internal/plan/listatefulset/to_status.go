@@ -230,7 +230,7 @@ func (v *view) canariesDone(old *metav1.Time) *metav1.Time {
 	if old != nil {
 		return old
 	}
-	now := metav1.NewTime(v.in.Now.Truncate(1e9))
+	now := metav1.NewTime(v.in.Now.Truncate(time.Second))
 	return &now
 }
 

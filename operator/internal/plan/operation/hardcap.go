@@ -254,7 +254,7 @@ func (snap *snapshot) whyGrantOvertaken(i *instance) string {
 func (snap *snapshot) revertOvertaken() {
 	for _, i := range snap.instances {
 		if a := i.currentSide().approval; a != nil && a.Revocable() && snap.whyGrantOvertaken(i) != "" {
-			i.status.todo = todoReturn
+			i.status.todo = todoRevokeGrant
 			i.status.code = acmrequest.CodeCapFull
 			return
 		}

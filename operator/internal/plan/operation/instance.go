@@ -19,10 +19,10 @@ type instance struct {
 	spec         v1alpha1.OperationInstance
 	storedStatus v1alpha1.InstanceStatus
 	set          *v1alpha1.LiStatefulSet
-	// old is the StatefulPod that the Operation names; next is the replacement of a swap.
-	old, next     side
-	desiredChange desiredChange
-	status        status
+	// old is the StatefulPod that the Operation names. Only a swap has a replacement.
+	old, replacement side
+	desiredChange    desiredChange
+	status           status
 	// ref names the pod that the stage is about.
 	ref          Ref
 	lastDecision LastDecision
@@ -37,8 +37,8 @@ func (i *instance) indexKey() indexKey { return indexKey{i.op.Spec.Set, i.spec.I
 
 // currentSide returns the StatefulPod that the stage is about, with its Pod. The StatefulPod is nil while there is none.
 func (i *instance) currentSide() side {
-	if i.status.next {
-		return i.next
+	if i.status.forReplacement {
+		return i.replacement
 	}
 	return i.old
 }
@@ -55,16 +55,16 @@ func (i *instance) replacementName() string {
 	return v1alpha1.PodName(i.op.Spec.Set, i.spec.Index, i.spec.Replacement)
 }
 
-// podName returns the name of the replacement if next is true, and otherwise that of the Operation's pod.
-func (i *instance) podName(next bool) string {
-	if next {
+// podName returns the name of the replacement if forReplacement is true, and otherwise that of the Operation's pod.
+func (i *instance) podName(forReplacement bool) string {
+	if forReplacement {
 		return i.replacementName()
 	}
 	return i.spec.Pod
 }
 
 func (i *instance) currentIncarnation() int32 {
-	if i.status.next {
+	if i.status.forReplacement {
 		return i.spec.Replacement
 	}
 	return i.spec.Incarnation
@@ -73,20 +73,20 @@ func (i *instance) currentIncarnation() int32 {
 // deriveStatus sets the instance's status, ref, key and last decision.
 func (snap *snapshot) deriveStatus(i *instance) {
 	v := view{
-		side: i.old, next: i.next, operation: i.op.Name, kind: i.op.Spec.Type, target: i.op.Spec.Target,
-		restore: i.op.Spec.Cause == v1alpha1.CauseRestore, before: i.storedStatus.State, beforeStage: i.storedStatus.Stage, desiredChange: i.desiredChange,
+		side: i.old, replacement: i.replacement, operation: i.op.Name, kind: i.op.Spec.Type, target: i.op.Spec.Target,
+		restore: i.op.Spec.Cause == v1alpha1.CauseRestore, storedState: i.storedStatus.State, storedStage: i.storedStatus.Stage, desiredChange: i.desiredChange,
 		rebuild: i.isRebuild(), rules: snap.rulesOf(i), session: snap.in.Session, now: snap.in.Now,
 	}
 	i.prechecked = i.prechecked || snap.precheckEnded(i)
 	v.rules.handOverFirst = snap.needsHandover(i)
-	v.isDenied = func(stage v1alpha1.Stage, next bool) bool {
-		last := snap.lastDecisionOf(i, stage, next)
+	v.isDenied = func(stage v1alpha1.Stage, forReplacement bool) bool {
+		last := snap.lastDecisionOf(i, stage, forReplacement)
 		return last.Verdict == acmrequest.Deny && last.Key == snap.denialKey(i, stage) && snap.in.Now.Before(last.RetryAt)
 	}
 	i.status = statusOfView(v)
-	i.ref = Ref{i.op.Name, i.podName(i.status.next)}
+	i.ref = Ref{i.op.Name, i.podName(i.status.forReplacement)}
 	i.key = snap.denialKey(i, i.status.stage)
-	i.lastDecision = snap.lastDecisionOf(i, i.status.stage, i.status.next)
+	i.lastDecision = snap.lastDecisionOf(i, i.status.stage, i.status.forReplacement)
 	i.lastDecision.Prechecked = i.prechecked
 }
 
@@ -216,9 +216,9 @@ func (snap *snapshot) denialKey(i *instance, stage v1alpha1.Stage) string {
 }
 
 // lastDecisionOf returns the last decision about a stage of the instance: from memory, or else from the stored status.
-func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, next bool) LastDecision {
+func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, forReplacement bool) LastDecision {
 	b := &i.storedStatus
-	if last, ok := snap.in.LastDecisions[Ref{i.op.Name, i.podName(next)}]; ok && (last.Stage == stage || last.Stage == "") {
+	if last, ok := snap.in.LastDecisions[Ref{i.op.Name, i.podName(forReplacement)}]; ok && (last.Stage == stage || last.Stage == "") {
 		if last.WaitingSince.IsZero() && b.Stage == stage && b.WaitingSince != nil { // the answer came while its block was idle
 			last.WaitingSince = b.WaitingSince.Time
 		}

@@ -29,8 +29,8 @@ type todo string
 
 const (
 	todoNothing todo = ""
-	// todoReturn: take the grant back.
-	todoReturn todo = "return"
+	// todoRevokeGrant: take the grant back.
+	todoRevokeGrant todo = "return"
 	// todoRemove: delete the StatefulPod, whose Pod is gone.
 	todoRemove todo = "remove"
 	// todoResume: let the StatefulPod, which was stopped for a while, run again.
@@ -76,16 +76,16 @@ type view struct {
 	restore bool
 	// rebuild: the instance gives a guarded pod empty volumes.
 	rebuild bool
-	// before is the recorded state and stage; empty when none is.
-	before        v1alpha1.InstanceState
-	beforeStage   v1alpha1.Stage
+	// storedState and storedStage are from the Operation's status. They are empty until that is written.
+	storedState   v1alpha1.InstanceState
+	storedStage   v1alpha1.Stage
 	desiredChange desiredChange
 	rules         rules
-	// next is the replacement of a swap.
-	next    side
-	session string
+	// replacement is the new pod of a swap.
+	replacement side
+	session     string
 	// isDenied reports whether the last decision about a stage is a denial that is still valid. If it is nil, no stage is denied.
-	isDenied func(stage v1alpha1.Stage, next bool) bool
+	isDenied func(stage v1alpha1.Stage, forReplacement bool) bool
 	now      time.Time
 }
 
@@ -94,14 +94,14 @@ type status struct {
 	state v1alpha1.InstanceState
 	// stage that the instance is at, or waits for.
 	stage v1alpha1.Stage
-	// next: the stage, and what is to be done, concern the replacement of a swap.
-	next bool
-	todo todo
-	// certain, for todoReturn: no call to the API server can be in flight for the grant.
-	certain bool
-	// podChanged, for todoReturn: the Pod that is seen is not the one that was evaluated, or there is none.
+	// forReplacement: the stage, and what is to be done, concern the replacement of a swap.
+	forReplacement bool
+	todo           todo
+	// noCallInFlight, for todoRevokeGrant: no call to the API server can be in flight for the grant.
+	noCallInFlight bool
+	// podChanged, for todoRevokeGrant: the Pod that is seen is not the one that was evaluated, or there is none.
 	podChanged bool
-	// code says why, for todoReturn.
+	// code says why, for todoRevokeGrant.
 	code string
 	// supersededBy names the Operation that took over, for Superseded.
 	supersededBy string
@@ -112,8 +112,8 @@ type status struct {
 // statusOfView derives an instance's status. A final state stays. Every other state follows from grants, Pods and the
 // desired state.
 func statusOfView(v view) status {
-	if v.before.Ended() {
-		return status{state: v.before, stage: v.beforeStage}
+	if v.storedState.Ended() {
+		return status{state: v.storedState, stage: v.storedStage}
 	}
 	if v.kind == v1alpha1.SwapPods {
 		return swapStatus(v)
@@ -158,7 +158,7 @@ func openGrantStatus(v view) status {
 		// The ACM evaluated another Pod, or the approved change is impossible. A late delete of the other Pod cannot
 		// hit this Pod.
 		return status{
-			state: v1alpha1.Granted, stage: g.Stage, todo: todoReturn, certain: true, podChanged: gone || evidence == statefulpod.Changed, code: acmrequest.CodeStateChanged,
+			state: v1alpha1.Granted, stage: g.Stage, todo: todoRevokeGrant, noCallInFlight: true, podChanged: gone || evidence == statefulpod.Changed, code: acmrequest.CodeStateChanged,
 		}
 	case evidence == statefulpod.Acted:
 		return actedStatus(v)
@@ -176,13 +176,13 @@ func ungrantedStatus(v view) status {
 	taken := v.statefulPod != nil && v.ownGrant() == nil && statefulpod.HasOpenGrant(v.statefulPod)
 	switch {
 	case v.statefulPod == nil && v.kind == v1alpha1.ScaleIn && v.absent:
-		return status{state: v1alpha1.Succeeded, stage: cmp.Or(v.beforeStage, v1alpha1.StageRemove)}
+		return status{state: v1alpha1.Succeeded, stage: cmp.Or(v.storedStage, v1alpha1.StageRemove)}
 	case v.statefulPod == nil && v.kind != v1alpha1.ScaleOut:
 		return missingStatefulPodStatus(v)
 	case taken && v.kind == v1alpha1.ScaleIn && v.desiredChange == changeDesired && v.removedByOtherScaleIn():
 		return stoppedStatus(v)
-	case taken && v.before.InFlight() && !v.onlyInterrupted():
-		return status{state: v1alpha1.Superseded, stage: v.beforeStage, supersededBy: v.statefulPod.Spec.Grant.Operation}
+	case taken && v.storedState.InFlight() && !v.onlyInterrupted():
+		return status{state: v1alpha1.Superseded, stage: v.storedStage, supersededBy: v.statefulPod.Spec.Grant.Operation}
 	case v.restore && v.pod != nil && v.pod.DeletionTimestamp == nil:
 		// Another Operation has restored the Pod, perhaps one that has not finished and never will.
 		return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}
@@ -191,7 +191,7 @@ func ungrantedStatus(v view) status {
 	case v.statefulPod != nil && !statefulpod.HasOpenGrant(v.statefulPod) && alreadyAsDesired(v):
 		return status{state: v1alpha1.Withdrawn, stage: v.firstStage()}
 	}
-	return v.waitForStage(v.firstStage(), false)
+	return v.waitForStage(v.firstStage())
 }
 
 // removedByOtherScaleIn reports whether another scale-in, since deleted, has already removed the Pod. Only the StatefulPod remains
@@ -207,11 +207,22 @@ func (v *view) onlyInterrupted() bool {
 }
 
 // waitForStage returns the status of an instance without an approval for the stage: Denied while a denial is valid, otherwise Waiting.
-func (v *view) waitForStage(stage v1alpha1.Stage, next bool) status {
-	if v.isDenied != nil && v.isDenied(stage, next) {
-		return status{state: v1alpha1.Denied, stage: stage, next: next}
+func (v *view) waitForStage(stage v1alpha1.Stage) status {
+	return v.deniedOrWaiting(status{stage: stage})
+}
+
+// waitForReplacementStage is waitForStage for the replacement of a swap.
+func (v *view) waitForReplacementStage(stage v1alpha1.Stage) status {
+	return v.deniedOrWaiting(status{stage: stage, forReplacement: true})
+}
+
+// deniedOrWaiting returns st with the state Denied while a denial of its stage is valid, and otherwise with the state Waiting.
+func (v *view) deniedOrWaiting(st status) status {
+	st.state = v1alpha1.Waiting
+	if v.isDenied != nil && v.isDenied(st.stage, st.forReplacement) {
+		st.state = v1alpha1.Denied
 	}
-	return status{state: v1alpha1.Waiting, stage: stage, next: next}
+	return st
 }
 
 // firstStage returns the stage that an instance of one StatefulPod starts with, or goes on with once it is out of service.
@@ -245,7 +256,7 @@ func (v *view) canLeaveService() bool {
 // missingStatefulPodStatus returns the status of an instance whose StatefulPod is not in the cache.
 func missingStatefulPodStatus(v view) status {
 	if v.absent {
-		return status{state: v1alpha1.Withdrawn, stage: v.beforeStage}
+		return status{state: v1alpha1.Withdrawn, stage: v.storedStage}
 	}
 	return status{state: v1alpha1.Waiting, stage: v1alpha1.StageRemove}
 }
@@ -323,7 +334,7 @@ func stoppedStatus(v view) status {
 		}
 		return st
 	case v.rules.deletesPVCs && v.desiredChange == changeDesired:
-		return v.waitForStage(v1alpha1.StageRelease, false)
+		return v.waitForStage(v1alpha1.StageRelease)
 	case v.rules.deletesPVCs && v.desiredChange == changeUnknown:
 		return st
 	}
@@ -336,25 +347,25 @@ func stoppedStatus(v view) status {
 func notActedStatus(v view) status {
 	g := v.statefulPod.Spec.Grant
 	granted := status{state: v1alpha1.Granted}
-	back := status{state: v1alpha1.Granted, todo: todoReturn, code: acmrequest.CodeGrantExpired}
+	back := status{state: v1alpha1.Granted, todo: todoRevokeGrant, code: acmrequest.CodeGrantExpired}
 	abandoned := v.pod != nil && v.pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision
 	// These calls are harmless when they arrive late: a Pod that is created is found and sent to the ACM, and a Pod that goes out of
 	// service is put back.
 	harmless := g.Stage == v1alpha1.StageAdd || g.Stage == v1alpha1.StageDrain
 	switch {
 	case abandoned, g.Session != v.session && g.Stage == v1alpha1.StageAdd:
-		back.certain = true
+		back.noCallInFlight = true
 		return back
 	case g.Session != v.session:
 		// The last leader's call may still arrive, until the Pod is marked as abandoned.
 		return granted
 	case v.approval == nil:
-		back.certain = true
+		back.noCallInFlight = true
 		return back
 	case v.approval.Phase == approval.Acted:
 		return status{state: v1alpha1.Acting}
 	case !v.approval.Revocable() && harmless && v.approval.Expired(v.now):
-		back.certain = true
+		back.noCallInFlight = true
 		return back
 	case !v.approval.Revocable():
 		return granted

@@ -36,7 +36,7 @@ type scene struct {
 
 func (s scene) view() view {
 	v := view{
-		operation: "op", kind: s.kind, target: v1alpha1.Target{Revision: "r2"}, before: s.before, desiredChange: s.desiredChange,
+		operation: "op", kind: s.kind, target: v1alpha1.Target{Revision: "r2"}, storedState: s.before, desiredChange: s.desiredChange,
 		session: "s1", isDenied: func(v1alpha1.Stage, bool) bool { return s.parked }, now: noon,
 	}
 	if v.desiredChange == "" {
@@ -129,10 +129,10 @@ func TestInstanceStates(t *testing.T) {
 	)
 	is := func(state v1alpha1.InstanceState) status { return status{state: state} }
 	back := func(code string, certain bool) status {
-		return status{state: g, todo: todoReturn, code: code, certain: certain}
+		return status{state: g, todo: todoRevokeGrant, code: code, noCallInFlight: certain}
 	}
 	expired, changed := acmrequest.CodeGrantExpired, acmrequest.CodeStateChanged
-	another := status{state: g, todo: todoReturn, code: changed, certain: true, podChanged: true}
+	another := status{state: g, todo: todoRevokeGrant, code: changed, noCallInFlight: true, podChanged: true}
 	for name, c := range map[string]struct {
 		scene scene
 		want  status

@@ -28,7 +28,7 @@ func (snap *snapshot) lockOn(place indexKey) *lock {
 		return nil
 	}
 	for _, i := range snap.swaps[place] {
-		if len(list) > 1 && !i.status.state.Ended() && i.next.statefulPod != nil {
+		if len(list) > 1 && !i.status.state.Ended() && i.replacement.statefulPod != nil {
 			return &lock{i.op.Name, v1alpha1.SwapPods, i.spec.Pod, i}
 		}
 	}
@@ -140,7 +140,7 @@ func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 	if lockedByOther && !snap.yieldsLockTo(held.by, i) && !restoresSwapReplacement(i, held) {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s is changing the pod; waiting for it to end", held.operation)}
 	}
-	name := i.podName(i.status.next)
+	name := i.podName(i.status.forReplacement)
 	if i.statefulPod() == nil && snap.foreignNames[name] {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 			"StatefulPod %s exists and is not this set's; waiting until it is adopted or deleted", name)}
@@ -164,7 +164,7 @@ func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 		}
 		return snap.wholeNodeObstacle(i)
 	case v1alpha1.SwapPods:
-		if !i.status.next && i.set != nil && reattachesPVCs(i.set, i.old.statefulPod) {
+		if !i.status.forReplacement && i.set != nil && reattachesPVCs(i.set, i.old.statefulPod) {
 			if why := deletedPVCObstacle(i); why.Code != "" {
 				return why
 			}

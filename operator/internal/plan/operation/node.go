@@ -153,5 +153,5 @@ func (snap *snapshot) maxSwapsObstacle(i *instance) v1alpha1.Reason {
 
 // swapHasBegun reports whether a stage of the swap was approved and not taken back.
 func (i *instance) swapHasBegun() bool {
-	return i.next.statefulPod != nil || i.old.grantFor(i.op.Name) != nil
+	return i.replacement.statefulPod != nil || i.old.grantFor(i.op.Name) != nil
 }

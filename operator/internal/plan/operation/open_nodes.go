@@ -60,7 +60,7 @@ func (snap *snapshot) movesToOtherNode(i *instance) bool {
 	case v1alpha1.Disrupt:
 		return elsewhere
 	case v1alpha1.SwapPods:
-		return removesFirst(i.set) && i.next.statefulPod == nil
+		return removesFirst(i.set) && i.replacement.statefulPod == nil
 	}
 	return false
 }

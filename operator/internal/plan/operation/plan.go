@@ -37,7 +37,7 @@ func Make(in Input) Plan {
 func (snap *snapshot) planReturns(p *Plan) {
 	snap.revertOvertaken()
 	for _, i := range snap.instances {
-		if i.status.todo == todoReturn {
+		if i.status.todo == todoRevokeGrant {
 			why := reasonOf(i.status.code)
 			if why.Code == acmrequest.CodeEvictionRefused {
 				why = i.statefulPod().Status.EvictionRefused.Reason
@@ -53,8 +53,8 @@ func (snap *snapshot) planReturns(p *Plan) {
 		}
 		v := view{operation: g.Operation, kind: g.Type, desiredChange: changeCalledOff, side: snap.sideOf(s.Name), session: snap.in.Session, now: snap.in.Now}
 		st := singlePodStatus(v)
-		if st.todo == todoReturn || g.Replacement != "" {
-			st.certain = st.certain || g.Replacement != ""
+		if st.todo == todoRevokeGrant || g.Replacement != "" {
+			st.noCallInFlight = st.noCallInFlight || g.Replacement != ""
 			why := v1alpha1.Reason{Code: acmrequest.CodeStateChanged, Message: fmt.Sprintf("Operation %s is gone", g.Operation)}
 			p.Returns = append(p.Returns, snap.revertGrant(s, st, Ref{g.Operation, s.Name}, why))
 		}
@@ -64,8 +64,8 @@ func (snap *snapshot) planReturns(p *Plan) {
 // statefulPodToRevert returns the StatefulPod whose grant is reverted. If a swap's replacement was not written, that is the old
 // StatefulPod.
 func (i *instance) statefulPodToRevert() *v1alpha1.StatefulPod {
-	replacementWritten := i.next.grantFor(i.op.Name) != nil
-	if i.status.next && grantOf(i.old.statefulPod) != nil && !replacementWritten {
+	replacementWritten := i.replacement.grantFor(i.op.Name) != nil
+	if i.status.forReplacement && grantOf(i.old.statefulPod) != nil && !replacementWritten {
 		return i.old.statefulPod
 	}
 	return i.statefulPod()
@@ -77,7 +77,7 @@ func (snap *snapshot) revertGrant(s *v1alpha1.StatefulPod, st status, ref Ref, w
 	g := next.Spec.Grant
 	restorePreviousSpec(next)
 	r := Return{
-		StatefulPod: next, Decision: g.Decision, Certain: st.certain, Ref: ref, Why: why,
+		StatefulPod: next, Decision: g.Decision, Certain: st.noCallInFlight, Ref: ref, Why: why,
 		WithoutPod: g.Stage == v1alpha1.StageAdd && g.Replacement == "",
 	}
 	if st.podChanged {

@@ -96,9 +96,9 @@ func rebuildStatus(v view) status {
 	case r.CaughtUp != "":
 		return status{state: v1alpha1.Acting, stage: v1alpha1.StageRelease}
 	case rebuildNeedsRemoval(s):
-		return v.waitForStage(v1alpha1.StageRemove, false)
+		return v.waitForStage(v1alpha1.StageRemove)
 	}
-	return v.waitForStage(v1alpha1.StageRelease, false)
+	return v.waitForStage(v1alpha1.StageRelease)
 }
 
 // rebuildChanges returns the rebuilds that begin or are canceled, by StatefulPod.

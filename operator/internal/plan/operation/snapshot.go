@@ -206,7 +206,7 @@ func (snap *snapshot) joinInstance(inst *instance, op *v1alpha1.Operation, n int
 	inst.set = snap.sets[op.Spec.Set]
 	inst.old = snap.sideOf(inst.spec.Pod)
 	if name := inst.replacementName(); name != "" {
-		inst.next = snap.sideOf(name)
+		inst.replacement = snap.sideOf(name)
 		snap.byRef[Ref{op.Name, name}] = inst
 	}
 	inst.desiredChange = snap.desiredChangeOf(inst)

@@ -22,15 +22,15 @@ import (
 func swapStatus(v view) status {
 	g := v.ownGrant()
 	switch {
-	case v.statefulPod == nil && !v.absent:
-		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageAdd, next: true}
-	case v.statefulPod == nil && v.next.statefulPod != nil:
+	case v.statefulPod == nil && !v.absent: // the old StatefulPod is not seen, but may exist
+		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageAdd, forReplacement: true}
+	case v.statefulPod == nil && v.replacement.statefulPod != nil:
 		return status{state: v1alpha1.Succeeded, stage: v1alpha1.StageRemove}
 	case v.statefulPod == nil:
-		return status{state: v1alpha1.Withdrawn, stage: v.beforeStage}
+		return status{state: v1alpha1.Withdrawn, stage: v.storedStage}
 	case g == nil:
 		return unlockedSwapStatus(v)
-	case g.Replacement != "":
+	case g.Replacement != "": // the grant is only the lock for the stage add
 		return addingSwapStatus(v)
 	case g.Stage == v1alpha1.StageDrain && !statefulpod.HasOpenGrant(v.statefulPod):
 		return v.waitToRemoveOld()
@@ -49,7 +49,7 @@ const maxStranded = 5
 // happens with volumeBindingMode Immediate. The volumes of a further replacement may land elsewhere. If the old pod
 // went first, there is nothing to go back to.
 func (i *instance) replacementIsStranded() bool {
-	n := i.next.statefulPod
+	n := i.replacement.statefulPod
 	stuckOnAvoidedNodes := n != nil && n.Status.Node == "" && n.Status.NodeBound
 	return stuckOnAvoidedNodes && !removesFirst(i.set) && i.spec.Replacement-i.spec.Incarnation < maxStranded
 }
@@ -57,21 +57,21 @@ func (i *instance) replacementIsStranded() bool {
 // replacementWasRemoved reports whether the replacement was removed again before the old pod left. A further replacement needs a new
 // Operation.
 func (v *view) replacementWasRemoved() bool {
-	return !v.rules.removeFirst && v.next.statefulPod == nil && v.beforeStage == v1alpha1.StageRemove
+	return !v.rules.removeFirst && v.replacement.statefulPod == nil && v.storedStage == v1alpha1.StageRemove
 }
 
 // replacementWasAvailable reports whether the replacement has been available: then there is no way back.
 func (v *view) replacementWasAvailable() bool {
-	return v.next.statefulPod != nil && v.next.statefulPod.Status.EverAvailable && v.next.statefulPod.Spec.State == v1alpha1.Running
+	return v.replacement.statefulPod != nil && v.replacement.statefulPod.Status.EverAvailable && v.replacement.statefulPod.Spec.State == v1alpha1.Running
 }
 
 // unlockedSwapStatus returns the status of a swap without a grant on the old StatefulPod: it has not begun, or a grant was reverted.
 func unlockedSwapStatus(v view) status {
 	s := &v.statefulPod.Spec
-	n := v.next
+	n := v.replacement
 	switch {
-	case v.before.InFlight() && statefulpod.HasOpenGrant(v.statefulPod):
-		return status{state: v1alpha1.Superseded, stage: v.beforeStage, supersededBy: s.Grant.Operation}
+	case v.storedState.InFlight() && statefulpod.HasOpenGrant(v.statefulPod):
+		return status{state: v1alpha1.Superseded, stage: v.storedStage, supersededBy: s.Grant.Operation}
 	case v.replacementWasAvailable():
 		return v.waitToRemoveOld()
 	case v.desiredChange == changeCalledOff && n.statefulPod != nil:
@@ -85,53 +85,53 @@ func unlockedSwapStatus(v view) status {
 	}
 	if v.replacementIsBeingAdded() {
 		st := singlePodStatus(v.sideAsInstance(n, v1alpha1.ScaleOut))
-		st.next = true
+		st.forReplacement = true
 		return st
 	}
 	if v.rules.handOverFirst && n.statefulPod == nil {
-		// In the stage remove, the swap would count as undone afterwards.
+		// The precheck uses the stage drain. With remove as the stored stage, replacementWasRemoved would be true at the next reconcile.
 		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageDrain, precheck: true}
 	}
-	return v.waitForStage(v1alpha1.StageAdd, true)
+	return v.waitForReplacementStage(v1alpha1.StageAdd)
 }
 
 // replacementIsBeingAdded reports whether the replacement has an open grant. Without the lock of the same decision, a former leader wrote it
 // after its lock was taken back. That grant ends first.
 func (v *view) replacementIsBeingAdded() bool {
-	g := v.next.grantFor(v.operation)
-	return g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.HasOpenGrant(v.next.statefulPod)
+	g := v.replacement.grantFor(v.operation)
+	return g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.HasOpenGrant(v.replacement.statefulPod)
 }
 
 // waitToRemoveOld returns the status that waits for the old pod's next stage: drain if it serves clients, otherwise remove.
 func (v *view) waitToRemoveOld() status {
 	if v.canLeaveService() {
-		return v.waitForStage(v1alpha1.StageDrain, false)
+		return v.waitForStage(v1alpha1.StageDrain)
 	}
-	return v.waitForStage(v1alpha1.StageRemove, false)
+	return v.waitForStage(v1alpha1.StageRemove)
 }
 
 // cleanUpOld returns the status after the old Pod is gone: its PVCs go first, if the set deletes them, and then its StatefulPod.
 func (v *view) cleanUpOld() status {
 	if v.rules.deletesPVCs {
-		return v.waitForStage(v1alpha1.StageRelease, false)
+		return v.waitForStage(v1alpha1.StageRelease)
 	}
 	return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, todo: todoRemove}
 }
 
 // removeReplacement returns the status that removes a replacement which is no longer wanted. Without a Pod that needs no approval.
 func (v *view) removeReplacement() status {
-	n := v.next
+	n := v.replacement
 	g := n.statefulPod.Spec.Grant
 	leaving := g != nil && g.Operation == v.operation && g.Stage == v1alpha1.StageRemove && statefulpod.HasOpenGrant(n.statefulPod)
 	switch {
 	case leaving:
 		st := openGrantStatus(v.sideAsInstance(n, v1alpha1.ScaleIn))
-		st.next = true
+		st.forReplacement = true
 		return st
 	case n.pod == nil:
-		return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, next: true, todo: todoRemove}
+		return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, forReplacement: true, todo: todoRemove}
 	}
-	return v.waitForStage(v1alpha1.StageRemove, true)
+	return v.waitForReplacementStage(v1alpha1.StageRemove)
 }
 
 // sideAsInstance returns a view of one side of the swap, as if it were an instance of its own with the given type.
@@ -140,8 +140,8 @@ func (v *view) sideAsInstance(h side, kind v1alpha1.OperationType) view {
 	part.side = h
 	part.kind = kind
 	part.desiredChange = changeDesired
-	part.before = ""
-	part.next = side{}
+	part.storedState = ""
+	part.replacement = side{}
 	part.rules.deletesPVCs = false
 	return part
 }
@@ -149,38 +149,38 @@ func (v *view) sideAsInstance(h side, kind v1alpha1.OperationType) view {
 // addingSwapStatus returns the status of a swap that has the lock and is adding its replacement.
 func addingSwapStatus(v view) status {
 	lock := v.statefulPod.Spec.Grant
-	n := v.next
-	st := status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, next: true}
-	brought := n.statefulPod != nil && n.statefulPod.Spec.Grant != nil && n.statefulPod.Spec.Grant.Decision == lock.Decision
+	n := v.replacement
+	st := status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, forReplacement: true}
+	replacementGranted := n.statefulPod != nil && n.statefulPod.Spec.Grant != nil && n.statefulPod.Spec.Grant.Decision == lock.Decision
 	switch {
 	case v.replacementWasAvailable() && v.rules.removeFirst:
 		return v.cleanUpOld()
 	case v.replacementWasAvailable():
 		return v.waitToRemoveOld()
-	case !brought && v.desiredChange == changeCalledOff && n.statefulPod != nil:
+	case !replacementGranted && v.desiredChange == changeCalledOff && n.statefulPod != nil:
 		return v.removeReplacement()
-	case !brought && v.replacementWasRemoved():
-		return status{state: v1alpha1.Granted, stage: v1alpha1.StageRemove, todo: todoReturn, certain: true, code: acmrequest.CodeStateChanged}
-	case !brought && v.mayWriteReplacement() && !v.replacementIsBeingAdded():
+	case !replacementGranted && v.replacementWasRemoved():
+		return status{state: v1alpha1.Granted, stage: v1alpha1.StageRemove, todo: todoRevokeGrant, noCallInFlight: true, code: acmrequest.CodeStateChanged}
+	case !replacementGranted && v.mayWriteReplacement() && !v.replacementIsBeingAdded():
 		st.todo = todoWriteReplacement
 		return st
-	case !brought:
-		return status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, todo: todoReturn, certain: true, code: acmrequest.CodeGrantExpired}
+	case !replacementGranted:
+		return status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, todo: todoRevokeGrant, noCallInFlight: true, code: acmrequest.CodeGrantExpired}
 	}
-	coming := singlePodStatus(v.sideAsInstance(n, v1alpha1.ScaleOut))
-	if v.desiredChange == changeCalledOff && coming.todo == todoNothing && coming.state == v1alpha1.Verifying {
+	replacementStatus := singlePodStatus(v.sideAsInstance(n, v1alpha1.ScaleOut))
+	if v.desiredChange == changeCalledOff && replacementStatus.todo == todoNothing && replacementStatus.state == v1alpha1.Verifying {
 		return v.removeReplacement()
 	}
-	if v.desiredChange == changeCalledOff && coming.todo == todoNothing && n.approval != nil && n.approval.Revocable() {
-		coming.todo = todoReturn
-		coming.code = acmrequest.CodeStateChanged
+	if v.desiredChange == changeCalledOff && replacementStatus.todo == todoNothing && n.approval != nil && n.approval.Revocable() {
+		replacementStatus.todo = todoRevokeGrant
+		replacementStatus.code = acmrequest.CodeStateChanged
 	}
-	if coming.state == v1alpha1.Succeeded {
-		coming.state = v1alpha1.Verifying // seen as finished before it is seen as available
+	if replacementStatus.state == v1alpha1.Succeeded {
+		replacementStatus.state = v1alpha1.Verifying // seen as finished before it is seen as available
 	}
-	coming.stage = v1alpha1.StageAdd
-	coming.next = true
-	return coming
+	replacementStatus.stage = v1alpha1.StageAdd
+	replacementStatus.forReplacement = true
+	return replacementStatus
 }
 
 // mayWriteReplacement reports whether the approval behind the lock can still be acted on.
@@ -191,25 +191,25 @@ func (v *view) mayWriteReplacement() bool {
 
 // removingSwapStatus returns the status of a swap that has an open grant to remove the old pod.
 func removingSwapStatus(v view) status {
-	forward := v
+	removal := v
 	if v.replacementWasAvailable() {
-		forward.desiredChange = changeDesired
+		removal.desiredChange = changeDesired // the swap can no longer be called off
 	}
-	gone := v.pod == nil && v.statefulPod.Spec.State == v1alpha1.Stopped
-	back := v.pod != nil && v.pod.DeletionTimestamp == nil && v.statefulPod.Spec.State == v1alpha1.Running
-	acted := v.statefulPod.Spec.Grant.Stage == v1alpha1.StageRemove && statefulpod.EvidenceOf(v.statefulPod, v.pod) == statefulpod.Acted
+	oldIsGone := v.pod == nil && v.statefulPod.Spec.State == v1alpha1.Stopped
+	oldRunsAgain := v.pod != nil && v.pod.DeletionTimestamp == nil && v.statefulPod.Spec.State == v1alpha1.Running
+	removalActedOn := v.statefulPod.Spec.Grant.Stage == v1alpha1.StageRemove && statefulpod.EvidenceOf(v.statefulPod, v.pod) == statefulpod.Acted
 	switch {
-	case v.desiredChange == changeCalledOff && back && acted && v.next.statefulPod == nil:
+	case v.desiredChange == changeCalledOff && oldRunsAgain && removalActedOn && v.replacement.statefulPod == nil:
 		// The old pod was recreated. It may never be available as it was, and other Operations may be waiting to repair it.
 		return status{state: v1alpha1.Withdrawn, stage: v1alpha1.StageRemove}
-	case !gone || !acted:
-		return openGrantStatus(forward)
+	case !oldIsGone || !removalActedOn:
+		return openGrantStatus(removal)
 	case v.replacementWasAvailable():
 		return v.cleanUpOld()
-	case v.desiredChange == changeCalledOff && v.next.statefulPod != nil:
+	case v.desiredChange == changeCalledOff && v.replacement.statefulPod != nil:
 		return v.removeReplacement()
 	case v.desiredChange == changeCalledOff:
 		return status{state: v1alpha1.Holding, stage: v1alpha1.StageRemove, todo: todoResume}
 	}
-	return v.waitForStage(v1alpha1.StageAdd, true)
+	return v.waitForReplacementStage(v1alpha1.StageAdd)
 }

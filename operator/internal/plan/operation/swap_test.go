@@ -15,13 +15,13 @@ func TestSwapWithLateReplacement(t *testing.T) {
 	late.Status = v1alpha1.StatefulPodStatus{}
 	late.Spec.Grant = &v1alpha1.Grant{Operation: "swap", Type: v1alpha1.SwapPods, Stage: v1alpha1.StageAdd, Decision: "d1", Session: "s0"}
 	v := view{
-		side: side{statefulPod: w.statefulPod("db-0"), pod: w.pod("db-0")}, next: side{statefulPod: late},
+		side: side{statefulPod: w.statefulPod("db-0"), pod: w.pod("db-0")}, replacement: side{statefulPod: late},
 		operation: "swap", kind: v1alpha1.SwapPods, desiredChange: changeDesired, session: "s1", now: noon,
 	}
 	withoutPod := statusOfView(v)
-	require.Equal(t, todoReturn, withoutPod.todo)
-	require.True(t, withoutPod.next)
+	require.Equal(t, todoRevokeGrant, withoutPod.todo)
+	require.True(t, withoutPod.forReplacement)
 
-	v.next.pod = w.pod("db-1")
-	require.Equal(t, status{state: v1alpha1.Verifying, stage: v1alpha1.StageAdd, next: true}, statusOfView(v))
+	v.replacement.pod = w.pod("db-1")
+	require.Equal(t, status{state: v1alpha1.Verifying, stage: v1alpha1.StageAdd, forReplacement: true}, statusOfView(v))
 }

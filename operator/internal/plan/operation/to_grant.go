@@ -104,7 +104,7 @@ func (snap *snapshot) postponeApproval(p *Plan, i *instance, h *approval.Tracked
 // grantTarget returns the StatefulPod that records the stage's grant. For adding a swap's replacement that is the old
 // StatefulPod, which has the lock.
 func (i *instance) grantTarget() *v1alpha1.StatefulPod {
-	if i.status.next && i.status.stage == v1alpha1.StageAdd {
+	if i.status.forReplacement && i.status.stage == v1alpha1.StageAdd {
 		return i.old.statefulPod
 	}
 	return i.statefulPod()
@@ -112,7 +112,7 @@ func (i *instance) grantTarget() *v1alpha1.StatefulPod {
 
 // grantIsStored reports whether the approval is seen to be stored.
 func (snap *snapshot) grantIsStored(i *instance, h *approval.Tracked) bool {
-	for _, s := range []*v1alpha1.StatefulPod{i.old.statefulPod, i.next.statefulPod} {
+	for _, s := range []*v1alpha1.StatefulPod{i.old.statefulPod, i.replacement.statefulPod} {
 		g := grantOf(s)
 		if g != nil && g.Decision == h.Decision && g.Session == snap.in.Session && statefulpod.HasOpenGrant(s) {
 			return true
@@ -126,7 +126,7 @@ func (snap *snapshot) grantIsStored(i *instance, h *approval.Tracked) bool {
 func (snap *snapshot) whyApprovalVoid(i *instance, h *approval.Tracked) v1alpha1.Reason {
 	s := i.statefulPod()
 	pod := i.currentPod()
-	removesReplacement := i.status.next && h.Stage == v1alpha1.StageRemove
+	removesReplacement := i.status.forReplacement && h.Stage == v1alpha1.StageRemove
 	stillWanted := i.desiredChange == changeDesired || removesReplacement || i.replacementWasAvailable()
 	switch {
 	case h.Expired(snap.in.Now):
@@ -158,7 +158,7 @@ func (snap *snapshot) whyApprovalVoid(i *instance, h *approval.Tracked) v1alpha1
 
 // replacementWasAvailable reports whether a swap's replacement has been available, so that there is no way back.
 func (i *instance) replacementWasAvailable() bool {
-	v := view{next: i.next}
+	v := view{replacement: i.replacement}
 	return v.replacementWasAvailable()
 }
 
@@ -209,7 +209,7 @@ func (snap *snapshot) buildGrant(i *instance, h *approval.Tracked) Grant {
 	if takesDown(h.Stage, s.Spec.OutOfService) {
 		s.Spec.TakenDownAt = snap.withTakeDown(s.Spec.TakenDownAt, h.At)
 	}
-	if h.Stage == v1alpha1.StageAdd && i.status.next {
+	if h.Stage == v1alpha1.StageAdd && i.status.forReplacement {
 		g.Replacement = i.replacementName()
 	} else {
 		s.Spec.Parameters = maps.Clone(h.Parameters)
@@ -248,7 +248,7 @@ func (snap *snapshot) takeLock(i *instance, s *v1alpha1.StatefulPod) {
 func (snap *snapshot) buildReplacementGrant(i *instance) Grant {
 	lock := i.old.statefulPod.Spec.Grant
 	h := i.old.approval
-	s := i.next.statefulPod
+	s := i.replacement.statefulPod
 	if s == nil {
 		s = newStatefulPod(i)
 	} else {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -42,7 +43,7 @@ func (snap *snapshot) planPolicyCondition(p *Plan) {
 		} else {
 			meta.SetStatusCondition(&next.Status.Conditions, metav1.Condition{
 				Type: v1alpha1.ConditionPolicyAccepted, Status: metav1.ConditionFalse, Reason: reasonPolicyRefused, Message: message,
-				ObservedGeneration: set.Generation, LastTransitionTime: metav1.NewTime(snap.in.Now.Truncate(1e9)),
+				ObservedGeneration: set.Generation, LastTransitionTime: metav1.NewTime(snap.in.Now.Truncate(time.Second)),
 			})
 			slices.SortFunc(next.Status.Conditions, func(a, b metav1.Condition) int { return strings.Compare(a.Type, b.Type) })
 		}

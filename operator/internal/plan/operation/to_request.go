@@ -91,7 +91,7 @@ func (i *instance) deferAsNotAsked(why string) {
 
 // swapContinues reports whether a swap goes on though it was called off: it is past the point of no return, or is being undone.
 func (i *instance) swapContinues() bool {
-	removesReplacement := i.status.next && i.status.stage == v1alpha1.StageRemove
+	removesReplacement := i.status.forReplacement && i.status.stage == v1alpha1.StageRemove
 	return i.op.Spec.Type == v1alpha1.SwapPods && (i.replacementWasAvailable() || removesReplacement)
 }
 
@@ -200,7 +200,7 @@ func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
 	}
 	q.Deadline = wireTime(snap.forcedRemovalTime(i))
 	if i.op.Spec.Type == v1alpha1.SwapPods && !i.handsOver() {
-		q.Counterpart = i.podName(!i.status.next)
+		q.Counterpart = i.podName(!i.status.forReplacement)
 	}
 	if s := i.statefulPod(); s != nil {
 		q.OutOfService = s.Spec.OutOfService && !i.status.state.InFlight()

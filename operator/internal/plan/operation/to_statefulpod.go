@@ -17,7 +17,7 @@ const maxAvoided = 16
 
 // newStatefulPod returns the StatefulPod to create for the instance. It is stopped until granted.
 func newStatefulPod(i *instance) *v1alpha1.StatefulPod {
-	name := i.podName(i.status.next)
+	name := i.podName(i.status.forReplacement)
 	incarnation := i.currentIncarnation()
 	s := &v1alpha1.StatefulPod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -44,7 +44,7 @@ func newStatefulPod(i *instance) *v1alpha1.StatefulPod {
 	for _, c := range i.set.Spec.VolumeClaimTemplates {
 		s.Spec.Claims = append(s.Spec.Claims, *c.DeepCopy())
 	}
-	if old := i.old.statefulPod; i.status.next && old != nil {
+	if old := i.old.statefulPod; i.status.forReplacement && old != nil {
 		s.Spec.AvoidNodes = withAvoidedNode(nil, i.op.Spec.Target.Node)
 		s.Spec.Restart = old.Spec.Restart
 		if reattachesPVCs(i.set, old) {

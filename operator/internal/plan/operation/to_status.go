@@ -93,7 +93,7 @@ func (snap *snapshot) noteApproval(i *instance) {
 	if g == nil {
 		g = i.old.grantFor(i.op.Name)
 	}
-	if g == nil || i.status.todo == todoReturn {
+	if g == nil || i.status.todo == todoRevokeGrant {
 		return
 	}
 	justSucceeded := i.status.state == v1alpha1.Succeeded && !i.storedStatus.State.Ended()

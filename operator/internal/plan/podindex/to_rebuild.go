@@ -8,8 +8,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// addRebuilds adds the pods whose rebuild needs an Operation of its own. Until the drain's step of a serving pod has its grant,
-// a rebuild that a node has caused needs none.
+// addRebuilds adds to wanted the pods whose rebuild needs an Operation of its own: a person requested the rebuild, it has started,
+// or the pod is unavailable. A rebuild that a node has caused needs none while the pod is available and waits for the drain's grant.
 func (l *ledger) addRebuilds(wanted map[operationKey][]v1alpha1.ClaimedInstance) {
 	key := operationKey{kind: v1alpha1.Disrupt, cause: v1alpha1.CauseRebuild}
 	for _, e := range l.in.Index.Spec.Indices {

@@ -37,7 +37,8 @@ type Report struct {
 	LastGoodDigest string
 }
 
-// Sets maps the first sets that name the Policy to their applications.
+// Sets returns the application of each set that uses the Policy, by the set's name. It keeps only the first MaxPolicySets names
+// in alphabetical order.
 func Sets(p *v1alpha1.Policy, all []v1alpha1.LiStatefulSet) map[string]string {
 	sets := map[string]string{}
 	for i := range all {
@@ -45,7 +46,9 @@ func Sets(p *v1alpha1.Policy, all []v1alpha1.LiStatefulSet) map[string]string {
 			sets[all[i].Name] = all[i].ApplicationName()
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(sets))[min(len(sets), v1alpha1.MaxPolicySets):] {
+	names := slices.Sorted(maps.Keys(sets))
+	kept := min(len(names), v1alpha1.MaxPolicySets)
+	for _, name := range names[kept:] {
 		delete(sets, name)
 	}
 	return sets
@@ -122,7 +125,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	var unseen []v1alpha1.PolicyMember
 	s.Sets = nil
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
-		members := slices.SortedFunc(slices.Values(r.Members[name]), unseenFirst)
+		members := slices.SortedFunc(slices.Values(r.Members[name]), byProblemThenName)
 		for _, m := range members {
 			all++
 			if !m.Visible {
@@ -147,7 +150,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	return s
 }
 
-func unseenFirst(a, b v1alpha1.PolicyMember) int {
+func byProblemThenName(a, b v1alpha1.PolicyMember) int {
 	return cmp.Or(definiteProblemsFirst(a, b), strings.Compare(a.Pod, b.Pod))
 }
 

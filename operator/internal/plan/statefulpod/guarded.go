@@ -20,10 +20,15 @@ func planOnlyDeletes(in Input, p *Plan) {
 	if ActiveRebuild(in.StatefulPod) != nil {
 		planRebuild(in, p)
 	}
+	alreadyPlanned := p.Verb != Nothing || p.Impossible != ""
+	if alreadyPlanned {
+		return
+	}
 	switch {
-	case p.Verb != Nothing, p.Impossible != "":
-	// A PVC deletion whose approval is no longer usable is abandoned, even if the Pod has been recreated.
-	case in.Pod == nil, DeletesPVCs(in.StatefulPod) && !approvalIsUsable(in):
+	case in.Pod == nil:
+		planPVCDeletion(in, p)
+	case DeletesPVCs(in.StatefulPod) && !approvalIsUsable(in):
+		// The Pod exists, but the PVC deletion still has to be abandoned. planPVCDeletion does that without a usable approval.
 		planPVCDeletion(in, p)
 	case Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && awaitsAct(in):
 		actOnGrant(in, p)

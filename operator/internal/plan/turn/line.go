@@ -19,8 +19,9 @@ func TakesTurn(m *v1alpha1.MaintenanceWish) bool {
 	return m != nil && m.Mode == maintenance.Temporary && m.Emptied && !m.NodeGone
 }
 
-// Whereabouts returns the node that a pod is on, or has left and not replaced yet. pod is the StatefulPod's own, or nil.
-// left is true from the grant on.
+// Whereabouts returns the node of a pod, and whether the pod counts as having left it. pod is the Pod of s, or nil.
+// A pod has left once its removal is granted, or its Pod is terminating or finished. If its Pod is missing or not scheduled,
+// it has left the last node that s recorded.
 func Whereabouts(s *v1alpha1.StatefulPod, pod *corev1.Pod) (node string, left bool) {
 	if pod == nil || pod.Spec.NodeName == "" {
 		return s.Status.Node, true
