@@ -102,7 +102,9 @@ func Make(in Input) Plan {
 				p.scheduleTry(in, r)
 			}
 		case !r.OwesUndo(), in.removedItsTarget(&r):
+			// There is nothing to undo, so the record is dropped.
 		case r.UndoWhen == v1alpha1.UndoCalledOff && step != nil && step.State == v1alpha1.Succeeded:
+			// The step was not called off, so the record is dropped without an undo.
 		case in.shouldAbandonUndo(&r):
 			p.Abandoned = append(p.Abandoned, r)
 		default:
@@ -249,6 +251,7 @@ func Finish(records, tries []v1alpha1.ActionRecord, now time.Time) (next []v1alp
 		try := findRecord(tries, KeyOf(&r))
 		switch {
 		case try == nil, !try.Since.Equal(&r.Since), !try.UndoingSince.Equal(r.UndoingSince):
+			// No try belongs to the record in its current state, so it stays as it is.
 		case try.Failure != "":
 			r.CalledAt = nil
 			r.Answer = ""

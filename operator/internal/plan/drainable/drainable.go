@@ -179,6 +179,7 @@ func (p Preview) lastingReasons() []v1alpha1.Reason {
 	for _, r := range p.Reasons {
 		switch {
 		case acmrequest.PassesInHealthyDrain(r.Code, false):
+			// This reason ends by itself in a drain, even without a need.
 		case r.Code == "cloudnative_pg.primary": // a drain cordons the node, and CloudNativePG then switches over
 		case acmrequest.PassesInHealthyDrain(r.Code, p.Needs > 0):
 			unexplainedNeeds = p.Needs - 1

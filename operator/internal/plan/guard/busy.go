@@ -100,8 +100,11 @@ func addVeto(in Input, g *v1alpha1.Guards) {
 // Vetoes reports whether a drain has to wait for a busy owner now, even if the stand-in does not show that yet. Learn must have been called.
 func (w *Workload) Vetoes(standIn *v1alpha1.LiStatefulSet) bool {
 	g := standIn.Spec.Guards
-	return w.veto != nil && (g.Veto != nil || g.BusySince == nil)
+	return w.veto != nil && !vetoTimedOut(g)
 }
+
+// vetoTimedOut reports whether the owner has been busy for vetoTTL. addVeto then removes the veto and keeps BusySince.
+func vetoTimedOut(g *v1alpha1.Guards) bool { return g.Veto == nil && g.BusySince != nil }
 
 // VetoesNearDeadline is Vetoes for a pod whose node is about to go anyway. A backup gives way then.
 func (w *Workload) VetoesNearDeadline(standIn *v1alpha1.LiStatefulSet) bool {

@@ -81,6 +81,7 @@ func expireDeletionRequests(in Input, members []member, p *Plan) {
 		remaining := deletionRequestedAt(s).Add(deletionRequestTTL).Sub(in.Now)
 		switch {
 		case !slices.Contains(wanted, s.Spec.Index):
+			// The request of a scale-in does not expire.
 		case remaining > 0:
 			p.requeueWithin(remaining)
 		default:

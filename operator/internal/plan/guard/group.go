@@ -212,6 +212,7 @@ func groupIndices(in Input, members []member) []int32 {
 		s := &in.StatefulPods[i]
 		switch {
 		case used[s.Spec.Index]:
+			// A member has the index, so it is in indices already.
 		case statefulpod.HasOpenGrant(s):
 			moved = append(moved, s.Spec.Index)
 		default:

@@ -14,6 +14,9 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
+// noIndex marks a Pod that still needs an index.
+const noIndex = -1
+
 // member is a Pod of the workload with its index.
 type member struct {
 	pod   *corev1.Pod
@@ -43,8 +46,8 @@ func (m member) isNew(set *v1alpha1.LiStatefulSet) bool {
 	return m.pod.DeletionTimestamp == nil && (m.statefulPod == nil || !metav1.IsControlledBy(m.statefulPod, set))
 }
 
-// toMembers gives each Pod of the workload an index. A Pod without a number in its name is a new member, and gets the lowest
-// free index.
+// toMembers returns the workload's Pods with their indices, sorted by name. A Pod has the index of its StatefulPod, or else
+// the one in its name or labels. Any other Pod gets the lowest free index.
 func toMembers(in Input) []member {
 	byName := map[string]*v1alpha1.StatefulPod{}
 	used := map[int32]bool{}
@@ -59,8 +62,8 @@ func toMembers(in Input) []member {
 			m := member{pod: pod, index: in.Workload.indexOf(pod.Name, pod.Labels), statefulPod: byName[pod.Name]}
 			if m.statefulPod != nil {
 				m.index = m.statefulPod.Spec.Index
-			} else if used[m.index] && in.Workload.group != nil { // a pod without a number may have got it
-				m.index = -1
+			} else if used[m.index] && in.Workload.group != nil {
+				m.index = noIndex // another pod of the group already has the number in this pod's name as its index
 			}
 			members = append(members, m)
 			used[m.index] = true
@@ -88,7 +91,7 @@ func freeIndices(used map[int32]bool) func() int32 {
 	}
 }
 
-// indexOf returns the number in the Pod's name, or the index that it was given; -1 if it has neither.
+// indexOf returns the number in the Pod's name, or the index that it was given; noIndex if it has neither.
 func (w *Workload) indexOf(pod string, podLabels map[string]string) int32 {
 	const generated = 5 // the API server ends a generated name with so many characters, which may all be digits
 	suffix := strings.TrimPrefix(pod, w.GetName()+"-")
@@ -98,7 +101,7 @@ func (w *Workload) indexOf(pod string, podLabels map[string]string) int32 {
 	if index, _, ok := v1alpha1.IdentityOf(podLabels); ok {
 		return index
 	}
-	return -1
+	return noIndex
 }
 
 // wantedIndices returns the indices that the workload keeps. A StatefulSet and a list of pods name them.
@@ -144,6 +147,7 @@ func countedIndices(in Input, members []member) []int32 {
 	for _, m := range members {
 		switch {
 		case m.pod.DeletionTimestamp != nil:
+			// A terminating Pod counts like no Pod.
 		case m.deletionRequest() == string(m.pod.UID):
 			rank[m.index] = deleteRequested
 		default:
@@ -158,6 +162,7 @@ func countedIndices(in Input, members []member) []int32 {
 	indices := slices.SortedFunc(maps.Keys(rank), func(a, b int32) int {
 		return cmp.Or(cmp.Compare(rank[a], rank[b]), cmp.Compare(a, b))
 	})
+	// Drop the surplus from the end. A running member is never dropped, so more than replicas indices may remain.
 	for len(indices) > replicas && rank[indices[len(indices)-1]] != running {
 		indices = indices[:len(indices)-1]
 	}
@@ -174,7 +179,7 @@ func (w *Workload) wantedOrdinals() []int32 {
 }
 
 // scaledInByController returns the StatefulPods of members that the workload has removed by itself, where scale-ins are not held. Each stays
-// in the stand-in until it is deleted: otherwise the chain would begin a scale-in for it.
+// in the stand-in until it is deleted: otherwise the other planners would begin a scale-in for it.
 func scaledInByController(in Input, wanted []int32) (gone []*v1alpha1.StatefulPod) {
 	if in.Set == nil || in.Workload.HoldsBack(v1alpha1.HeldScaleIns) {
 		return nil

@@ -184,7 +184,7 @@ func planGuarded(in Input, members []member) Plan {
 		p.StandIn = set
 		return p
 	}
-	// An observed stand-in gets no StatefulPods, so no controller of the chain can act on its pods.
+	// An observed stand-in gets no StatefulPods, so no other controller of the operator can act on its pods.
 	if in.Workload.Observed() {
 		return planLabelsOnly(in, members)
 	}
@@ -256,6 +256,7 @@ func policyProblem(in Input) string {
 	policy := in.Workload.GetLabels()[v1alpha1.LabelPolicy]
 	switch {
 	case in.hadPolicy(), in.Policy.Found:
+		// The guard has begun, or can begin.
 	case in.Policy.Missing != "":
 		return fmt.Sprintf("label %s: %s", v1alpha1.LabelPolicy, in.Policy.Missing)
 	case slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.Labels[v1alpha1.LabelUnguarded] == policy }):

@@ -44,7 +44,7 @@ func whileSuspended(in Input, members []member) Plan {
 	}
 	p := planLabelsOnly(in, members)
 	p.Detached = detachPVCs(in)
-	// Without StatefulPods, the chain withdraws its Operations, undoes their preparations, and has nothing to act on.
+	// Without StatefulPods, the operator withdraws its Operations, undoes their preparations, and has nothing to act on.
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
 		switch {

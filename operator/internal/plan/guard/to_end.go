@@ -12,8 +12,8 @@ import (
 	"assent.dev/assent/operator/internal/diagnose/waitreason"
 )
 
-// guardEndedMessage returns the message that the stand-in's policy no longer decides, or "" if it never held the pods. The API server holds
-// their deletes, and the policy may deny them, even before the stand-in has AnnotationGuardedBy.
+// guardEndedMessage returns the message that the stand-in's policy no longer decides, or "" if the stand-in never held the pods.
+// A stand-in holds them as soon as it has spec.guards.hold, even before it gets AnnotationGuardedBy.
 func guardEndedMessage(in Input, why string) string {
 	if !in.Set.StandsIn() || Observes(in.Set) {
 		return ""
@@ -27,9 +27,11 @@ func guardEndedMessage(in Input, why string) string {
 // explainGuardEnd returns why pods that were guarded run on without the guard, or "" if they are deleted with their workload. If why is
 // empty, it finds the cause itself.
 func explainGuardEnd(in Input, why string) string {
+	if why != "" || !in.Set.StandsIn() {
+		return guardEndedMessage(in, why)
+	}
 	w := in.Workload
 	switch {
-	case why != "", !in.Set.StandsIn():
 	case IsGroup(in.Set) && !slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil }):
 		return ""
 	case IsGroup(in.Set):
@@ -82,11 +84,12 @@ func Interrupted(in Input, unlabeled types.UID) string {
 	return guardEndedMessage(in, "the label "+v1alpha1.LabelPolicy+" was gone for a moment, and is back"+waitreason.WrittenBy(in.Workload, v1alpha1.LabelPolicy))
 }
 
-// StandInDeleted returns the message that somebody has deleted in.Set, or "" if its workload is deleted too. Nothing else would reveal a
-// change of the label before the next stand-in holds the pods.
+// StandInDeleted returns the message for a deleted stand-in, in.Set. It returns "" if the workload is deleted too, unless the set
+// was targeted and its pods run on. Without the message, nothing would reveal a change of the label before the next stand-in
+// holds the pods.
 func StandInDeleted(in Input) string {
 	if in.Workload == nil && Targeted(in.Set) {
-		return explainGuardEnd(in, "")
+		return explainGuardEnd(in, "") // the pods may run on without their workload
 	}
 	if w := in.Workload; w == nil || w.GetDeletionTimestamp() != nil || !metav1.IsControlledBy(in.Set, w) {
 		return ""

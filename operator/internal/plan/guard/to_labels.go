@@ -25,7 +25,7 @@ var ourLabels = []string{
 	v1alpha1.LabelRevision, v1alpha1.LabelRestart, v1alpha1.LabelHolds, v1alpha1.LabelSelected,
 }
 
-// labelMembers plans the labels of the members' Pods and PVCs, and their missing StatefulPods. The chain and the ACM both find pods by those
+// labelMembers plans the labels of the members' Pods and PVCs, and their missing StatefulPods. The operator and the ACM both find pods by those
 // labels.
 func labelMembers(in Input, members []member, p *Plan) {
 	pvcs := map[string]*corev1.PersistentVolumeClaim{}
@@ -193,7 +193,7 @@ func withoutGuardLabels(have, own map[string]string) map[string]string {
 	return next
 }
 
-// appendRelabel adds the object to the list if its labels change. An object that leaves the guard loses the chain's annotations too.
+// appendRelabel adds the object to the list if its labels change. An object that leaves the guard loses the operator's annotations too.
 func appendRelabel(list []Relabel, o *metav1.ObjectMeta, next map[string]string) []Relabel {
 	if maps.Equal(o.Labels, next) {
 		return list

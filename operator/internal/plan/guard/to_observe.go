@@ -7,7 +7,7 @@ import (
 )
 
 // planLabelsOnly plans for an observed workload whose stand-in is stored. The ACM finds the pods by their labels. They get no
-// StatefulPods, so the chain has nothing that it could open an Operation for, or delete.
+// StatefulPods, so the operator has nothing that it could open an Operation for, or delete.
 func planLabelsOnly(in Input, members []member) Plan {
 	var p Plan
 	labelMembers(in, members, &p)

@@ -22,7 +22,7 @@ type Recreation struct {
 	Revision string
 	// Held is the StatefulPod of a Pod that the StatefulSet no longer wants. It must still be Running when the Pod is created.
 	Held *v1alpha1.StatefulPod
-	// Labels are ours. The chain sees no Pod without them, and would decide about a serving member as about a missing one.
+	// Labels are ours. The other planners see no Pod without them, and would decide about a serving member as about a missing one.
 	Labels map[string]string
 	// DryRun is true if the StatefulSet controller should have created the Pod, and a dry run is to show why it has not. The controller's own
 	// event may be lost: our refusals use up its rate limit for events.
@@ -130,6 +130,7 @@ func (r *recreator) planPod(m Recreation) {
 		r.plan.Recreations = append(r.plan.Recreations, m)
 		r.plan.requeueWithin(podRetry)
 	case pod == nil, pod.DeletionTimestamp != nil, !statefulpod.Terminal(pod):
+		// There is no finished Pod to delete.
 	case r.Now.Sub(pod.CreationTimestamp.Time) < recreateDelay:
 		r.plan.requeueWithin(podRetry)
 	default:

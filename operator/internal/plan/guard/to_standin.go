@@ -85,7 +85,7 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	g.Problem = strings.Join(problems, "; ")
 	if w.statefulSet != nil {
 		fromStatefulSet(w.statefulSet, &set.Spec, func(index int32) string { return lastRevision(in, members, index) })
-		if !w.HoldsBack(v1alpha1.HeldRollouts) { // its controller rolls it, and the chain updates only what leaves a node
+		if !w.HoldsBack(v1alpha1.HeldRollouts) { // its controller rolls it, and the operator updates only what leaves a node
 			g.OnDelete = true
 			g.TopDown = false
 		}

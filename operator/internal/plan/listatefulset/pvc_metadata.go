@@ -39,26 +39,26 @@ func pvcTemplates(in Input) map[string]pvcTemplate {
 // syncPVCMetadata gives a PVC the labels and annotations of its template, and reports whether the PVC changed. It records them in an
 // annotation, so that a later edit of the template can remove them, and the operator does not fight a tool that changes them.
 func syncPVCMetadata(c *corev1.PersistentVolumeClaim, t pvcTemplate) bool {
-	note, err := json.Marshal(t.current)
-	last, noted := c.Annotations[v1alpha1.AnnotationFromTemplate]
-	if err != nil || last == string(note) {
+	record, err := json.Marshal(t.current)
+	lastRecord, hasRecord := c.Annotations[v1alpha1.AnnotationFromTemplate]
+	if err != nil || lastRecord == string(record) {
 		return false
 	}
-	var before pvcMetadata
-	if err := json.Unmarshal([]byte(last), &before); err != nil {
-		before = t.original
+	var lastApplied pvcMetadata
+	if err := json.Unmarshal([]byte(lastRecord), &lastApplied); err != nil {
+		lastApplied = t.original // without a readable record, assume the template that the PVC was created from
 	}
 	have := c.ObjectMeta.DeepCopy()
 	next := c.ObjectMeta.DeepCopy()
-	next.Labels = replaceEntries(c.Labels, before.Labels, t.current.Labels)
-	next.Annotations = replaceEntries(c.Annotations, before.Annotations, t.current.Annotations)
+	next.Labels = replaceEntries(c.Labels, lastApplied.Labels, t.current.Labels)
+	next.Annotations = replaceEntries(c.Annotations, lastApplied.Annotations, t.current.Annotations)
 	// The marks against pruning extend annotations that the template may have too.
 	statefulpod.ProtectFromPruning(have)
 	statefulpod.ProtectFromPruning(next)
-	if !noted && maps.Equal(have.Labels, next.Labels) && maps.Equal(have.Annotations, next.Annotations) {
+	if !hasRecord && maps.Equal(have.Labels, next.Labels) && maps.Equal(have.Annotations, next.Annotations) {
 		return false
 	}
-	next.Annotations[v1alpha1.AnnotationFromTemplate] = string(note)
+	next.Annotations[v1alpha1.AnnotationFromTemplate] = string(record)
 	c.ObjectMeta = *next
 	return true
 }

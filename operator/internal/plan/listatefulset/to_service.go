@@ -75,6 +75,7 @@ func (s *services) planGoverningService(set *v1alpha1.LiStatefulSet, r revisions
 	usesOtherSubdomain := template.Spec.Subdomain != "" && template.Spec.Subdomain != name
 	switch {
 	case why == "", r.problem != nil, usesOtherSubdomain:
+		// There is nothing to report about the Service.
 	case named:
 		s.noDNSNames = fmt.Sprintf("spec.serviceName: Service %s %s; for DNS names the pods need it with clusterIP: None and a selector of their labels", name, why)
 	default:

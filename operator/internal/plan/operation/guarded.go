@@ -47,6 +47,7 @@ func (snap *snapshot) guardedPodObstacle(i *instance) v1alpha1.Reason {
 	kind := workload.Of(i.set)
 	switch {
 	case kind.Creates() || s == nil || i.op.Spec.Type == v1alpha1.ScaleIn:
+		// No other controller recreates a Pod for this step, so there is no obstacle.
 	case pod == nil, !statefulpod.AtApproved(s, pod):
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: workload.FactsOf(i.set).Creator + " is recreating the Pod"}
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:

@@ -38,7 +38,9 @@ func (snap *snapshot) preserveHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
 	if !slices.ContainsFunc(s.Spec.TakenDownAt, snap.isWithinHistory) || slices.ContainsFunc(set.Status.RemovedPods, kept) {
 		return true
 	}
-	if !slices.ContainsFunc(p.Sets, func(write SetWrite) bool { return write.Set.Name == set.Name }) {
+	// A plan writes each set at most once. If it writes this one already, a later plan makes the copy.
+	setIsWritten := slices.ContainsFunc(p.Sets, func(write SetWrite) bool { return write.Set.Name == set.Name })
+	if !setIsWritten {
 		set = set.DeepCopy()
 		list := slices.DeleteFunc(set.Status.RemovedPods, func(r v1alpha1.RemovedPod) bool { return !slices.ContainsFunc(r.TakenDownAt, snap.isWithinHistory) })
 		set.Status.RemovedPods = newestEntries(append(list, v1alpha1.RemovedPod{UID: string(s.UID), TakenDownAt: slices.Clone(s.Spec.TakenDownAt)}))
@@ -56,10 +58,11 @@ func (snap *snapshot) withIdleTakeDowns(times []int64, since int64) []int64 {
 	})
 	for _, b := range blocks {
 		if len(times) == acmv1.HistoryLimit {
-			since = max(since, times[0])
+			since = max(since, times[0]) // the list is full, so only a time after its oldest can get in
 		}
-		if from, _ := slices.BinarySearch(b.takenDown, since+1); from < len(b.takenDown) {
-			times = slices.Concat(b.takenDown[from:], times)
+		firstAfterSince, _ := slices.BinarySearch(b.takenDown, since+1)
+		if newer := b.takenDown[firstAfterSince:]; len(newer) > 0 {
+			times = slices.Concat(newer, times)
 			slices.Sort(times)
 			times = newestEntries(times)
 		}

@@ -110,7 +110,7 @@ func (snap *snapshot) rebuildChanges() map[string]*change {
 		}
 	}
 	for name, s := range snap.statefulPods {
-		if c := snap.applyRebuildRequest(s); c != nil {
+		if c := snap.changeForRebuildRequest(s); c != nil {
 			changes[name] = c
 		} else if why := snap.whyRebuildLapsed(s); why != "" {
 			changes[name] = &change{"its rebuild is canceled: " + why, func(s *v1alpha1.StatefulPodSpec) { s.Rebuild.Canceled = true }}
@@ -119,9 +119,9 @@ func (snap *snapshot) rebuildChanges() map[string]*change {
 	return changes
 }
 
-// applyRebuildRequest returns the change that copies a person's request into the StatefulPod, or nil. A new request waits until the
+// changeForRebuildRequest returns the change that copies a person's request into the StatefulPod, or nil. A new request waits until the
 // last rebuild has ended.
-func (snap *snapshot) applyRebuildRequest(s *v1alpha1.StatefulPod) *change {
+func (snap *snapshot) changeForRebuildRequest(s *v1alpha1.StatefulPod) *change {
 	request := rebuild.RequestFor(snap.sets[s.Spec.Set], s.Name)
 	active := statefulpod.ActiveRebuild(s)
 	isAboutLast := s.Spec.Rebuild != nil && s.Spec.Rebuild.ID == request.ID

@@ -77,20 +77,21 @@ func (snap *snapshot) pvcRemovalObstacle(i *instance) v1alpha1.Reason {
 		return rebuildRefused(status.Problem)
 	case !rebuildNeedsRemoval(s) || r.Canceled:
 		return rebuildWaits("the last rebuild of %s has not ended", s.Name)
-	case snap.applyRebuildRequest(s) != nil, snap.whyRebuildLapsed(s) != "":
+	case snap.changeForRebuildRequest(s) != nil, snap.whyRebuildLapsed(s) != "":
 		return reasonOf(acmrequest.CodeStateChanged)
 	case snap.preparesRebuild: // the policy can order only the members that are asked about together
 		return rebuildBeingPrepared
 	case statefulpod.HasRebuildGrant(s) && s.Spec.Grant.Operation != i.op.Name:
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s is replacing its volumes", s.Spec.Grant.Operation)}
-	case snap.drainGetsApproval(i):
+	case snap.leavesRebuildToDrain(i):
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("it gets its new volumes when it leaves node %s", r.Node)}
 	}
 	return snap.otherMembersObstacle(i)
 }
 
-// drainGetsApproval reports whether the drain's own step is to get the approval, so that the rules for disruptions apply too.
-func (snap *snapshot) drainGetsApproval(i *instance) bool {
+// leavesRebuildToDrain reports whether a rebuild's own Operation waits for the Operation of a drain: a node has caused the rebuild,
+// and the Pod is still on it with all its old PVCs. The drain's step then gets the approval, so that the rules for disruptions apply too.
+func (snap *snapshot) leavesRebuildToDrain(i *instance) bool {
 	s := i.old.statefulPod
 	pod := i.old.pod
 	if !i.isRebuild() || rebuild.IsRequested(s.Spec.Rebuild) || !hasAllOldPVCs(s) {
@@ -185,7 +186,7 @@ func (snap *snapshot) volumeReleaseObstacle(i *instance) v1alpha1.Reason {
 	case pod == nil || string(pod.UID) != status.PodUID || !snap.isAvailable(s):
 		unavailable := statefulpod.AvailabilityOf(s, pod, snap.in.Now).Message
 		return rebuildWaits("%s has not started on its new volumes: %s", s.Name, cmp.Or(unavailable, "its Pod is about to be recorded"))
-	case snap.applyRebuildRequest(s) != nil:
+	case snap.changeForRebuildRequest(s) != nil:
 		return reasonOf(acmrequest.CodeStateChanged)
 	}
 	return v1alpha1.Reason{}

@@ -94,6 +94,7 @@ func (i *instance) applyStage(s *v1alpha1.StatefulPod, stage v1alpha1.Stage) {
 	case v1alpha1.StageDrain:
 		s.Spec.OutOfService = true
 	case v1alpha1.StageRelease:
+		// Deleting the PVCs changes nothing else in the spec.
 	case v1alpha1.StageUpdate:
 		i.setRunningAtTarget(s)
 	case v1alpha1.StageAdd:

@@ -175,6 +175,7 @@ func (snap *snapshot) markComplete(op *v1alpha1.Operation, next *v1alpha1.Operat
 	}
 	switch {
 	case ends(v1alpha1.Succeeded):
+		// One pod that has succeeded is enough for the state Complete.
 	case ends(v1alpha1.Superseded):
 		next.State = string(v1alpha1.Superseded)
 	default:

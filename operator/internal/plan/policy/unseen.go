@@ -12,10 +12,12 @@ import (
 // maxDataAtRisk is the CRD's limit.
 const maxDataAtRisk = 256
 
-// nextUnseenState returns the set's next unseenSince and dataAtRisk. They are in the status so that they outlast the operator and the ACM.
-// The transition time of MembersVisible would not do: one silent member makes that condition False too.
+// nextUnseenState returns the set's next status.unseenSince and status.dataAtRisk, for the ACM's --drain-unseen-after.
+// since is the time from which the ACM has seen no member, or nil if that wait is not running.
+// Both are in the status so that they outlast the operator and the ACM. The transition time of MembersVisible would not do:
+// one silent member makes that condition False too.
 func (l MemberCheck) nextUnseenState(before *v1alpha1.LiStatefulSetStatus) (since *metav1.Time, dataAtRisk []string) {
-	if !l.Asks {
+	if !l.Asks { // the policy uses only the state of the pods
 		return nil, nil
 	}
 	dataAtRisk = l.dataAtRisk(before.DataAtRisk)

@@ -242,6 +242,7 @@ func notReadyReason(pod *corev1.Pod, ready *corev1.PodCondition) string {
 			w := list[i].State.Waiting
 			switch {
 			case w == nil, w.Reason == "", w.Reason == "PodInitializing":
+				// This container shows no cause.
 			case w.Reason == "CrashLoopBackOff":
 				// The message contains the back-off's seconds, so each change would cost a status write.
 				return fmt.Sprintf("container %s: %s", list[i].Name, w.Reason)

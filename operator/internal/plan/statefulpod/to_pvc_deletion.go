@@ -10,25 +10,26 @@ import (
 	"assent.dev/assent/operator/internal/model/approval"
 )
 
-// planPVCDeletion plans the approved deletion of the PVCs of a StatefulPod without a Pod, unless the set retains them.
-// If the approval is no longer usable, it makes a delete that may still be in flight fail before the grant is revoked.
+// planPVCDeletion plans the approved deletion of a StatefulPod's PVCs, unless the set retains them. If the approval is no longer
+// usable, it abandons the deletion: it annotates the PVCs, so that a delete still in flight fails before the grant is revoked.
 func planPVCDeletion(in Input, p *Plan) {
 	g := openOwnGrant(in.StatefulPod)
 	if g == nil || g.Stage != v1alpha1.StageRelease || in.StatefulPod.Status.Impossible == g.Decision {
 		return
 	}
-	_, left := pvcsToDelete(in)
+	_, undeleted := pvcsToDelete(in)
 	approvedInThisTerm := g.Session == in.Session && in.Approval != nil
 	switch {
-	case len(left) == 0:
+	case len(undeleted) == 0:
 	case in.Retained:
 		p.Wait = "the PVCs stay, because the set retains them after a scale-in (spec.retention.whenScaled)"
 	case approvedInThisTerm && approvalIsUsable(in):
 		p.Verb = DeletePVCs
 		p.Decision = g.Decision
-		p.PVCs = left
+		p.PVCs = undeleted
 	case g.Session != in.Session, approvedInThisTerm && in.Approval.Phase == approval.Unknown:
-		for _, c := range left {
+		// A delete may be in flight: from an earlier leader, or from a call whose outcome is unknown.
+		for _, c := range undeleted {
 			if c.Annotations[v1alpha1.AnnotationAbandoned] != g.Decision {
 				p.PVCs = append(p.PVCs, c)
 			}
@@ -44,7 +45,7 @@ func planPVCDeletion(in Input, p *Plan) {
 
 // pvcsToDelete lists the StatefulPod's existing PVCs, and those among them that are not terminating yet. It leaves
 // out PVCs of another StatefulPod of the index, and of another set.
-func pvcsToDelete(in Input) (exist, left []*corev1.PersistentVolumeClaim) {
+func pvcsToDelete(in Input) (exist, undeleted []*corev1.PersistentVolumeClaim) {
 	for i := range in.PVCs {
 		c := &in.PVCs[i]
 		if usedBySibling(in, c.Name) || podOfOtherSet(in.StatefulPod, c) != "" {
@@ -52,10 +53,10 @@ func pvcsToDelete(in Input) (exist, left []*corev1.PersistentVolumeClaim) {
 		}
 		exist = append(exist, c)
 		if c.DeletionTimestamp == nil {
-			left = append(left, c)
+			undeleted = append(undeleted, c)
 		}
 	}
-	return exist, left
+	return exist, undeleted
 }
 
 func usedBySibling(in Input, pvc string) bool {

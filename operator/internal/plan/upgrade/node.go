@@ -63,7 +63,8 @@ func (p *planner) advanceEmptying(m *member) {
 	}
 }
 
-// closeIfUnobstructed cordons and marks the node, which lets its pods stop. So it asks for obstacles first.
+// closeIfUnobstructed cordons and marks the node, which lets its pods stop. It first requests the node's obstacles. A node with an
+// obstacle is postponed while other nodes are taken, then moved behind the other nodes once, and then left out.
 func (p *planner) closeIfUnobstructed(m *member) {
 	obstacles, inspected := p.in.Obstacles[m.UID]
 	reason := strings.Join(obstacles, "; ")
@@ -71,13 +72,13 @@ func (p *planner) closeIfUnobstructed(m *member) {
 	case maintenance.MarkOf(m.node) != nil:
 		p.giveBack(m, EventGivenBack, "is postponed: somebody else has marked it")
 	case len(p.lackingNodes()) > p.maxLacking():
-		p.reportWait(m, "waits for other nodes of the pool that are unavailable", false)
+		p.reportWait(m, "waits for other nodes of the pool that are unavailable")
 	case !inspected:
 		p.addAction(m, Action{Inspect: true})
 	case len(obstacles) == 0:
 		m.addOwners(p.in.Pods[m.UID])
 		p.addAction(m, Action{Write: p.closedNode(m), Event: Event{Kind: EventTaken, Text: "is cordoned and marked", Left: p.timeLeft(m)}})
-	case len(p.State.TakenNodes()) > 1:
+	case len(p.State.TakenNodes()) > 1: // the obstacle may be due to the other taken nodes
 		m.postponed = true
 		p.giveBack(m, EventGivenBack, "is postponed: "+reason)
 	case !m.setAside: // the obstacle may pass while the other nodes go
@@ -136,8 +137,10 @@ func (p *planner) emptyAndStartCommand(m *member) {
 		p.drainOrStartCommand(m, pods)
 	case final || p.timeLeft(m) <= 0:
 		p.giveUp(m, waitsFor)
+	case turn.Of(m.node).WaitsFor() == "": // no pod and no other node blocks this one
+		p.reportRoutineWait(m, "waits for "+waitsFor)
 	default:
-		p.reportWait(m, "waits for "+waitsFor, turn.Of(m.node).WaitsFor() == "")
+		p.reportWait(m, "waits for "+waitsFor)
 	}
 }
 
@@ -185,7 +188,7 @@ func (p *planner) drainOrStartCommand(m *member, pods []Pod) {
 	case waitsFor != "" && p.timeLeft(m) <= 0:
 		p.giveUp(m, waitsFor)
 	case waitsFor != "":
-		p.reportWait(m, "waits for "+waitsFor, false)
+		p.reportWait(m, "waits for "+waitsFor)
 	default:
 		p.enterStage(m, Running)
 		m.BootID = m.node.Status.NodeInfo.BootID
@@ -219,9 +222,11 @@ func (p *planner) commandWaitsFor(m *member) string {
 func (p *planner) advanceRunning(m *member) {
 	switch {
 	case m.job.Kind == Command && !m.job.Over:
+		// The command still runs.
 	case m.job.Kind == Command && m.job.Failure != "":
 		p.failNode(m, fmt.Sprintf("the command for %s: %s; the node stays cordoned", m.Name, m.job.Failure))
 	case m.job.Kind == Command, m.node == nil, m.node.DeletionTimestamp != nil:
+		// The command has succeeded, or the Node is deleted.
 		p.stopJob(m)
 		p.enterStage(m, Returning)
 		p.advanceReturning(m)
@@ -263,7 +268,7 @@ func (p *planner) advanceReturning(m *member) {
 		p.failNode(m, fmt.Sprintf("%s is not back %s after its command: it waits %s; to go on without it, add --skip %[1]s", m.Name, p.in.Deadline, waitsFor))
 		return
 	}
-	p.reportWait(m, "waits "+waitsFor, false)
+	p.reportWait(m, "waits "+waitsFor)
 }
 
 func (p *planner) markReturned(m *member, text string) {
@@ -274,7 +279,7 @@ func (p *planner) markReturned(m *member, text string) {
 	}
 	if p.in.HasCheck {
 		p.enterStage(m, Checking)
-		p.reportWait(m, text+"; running the check", false)
+		p.reportWait(m, text+"; running the check")
 		return
 	}
 	p.enterStage(m, Done)
@@ -284,6 +289,7 @@ func (p *planner) markReturned(m *member, text string) {
 // advanceChecking repeats the user's check on the opened node until it succeeds.
 func (p *planner) advanceChecking(m *member) {
 	succeeded := m.job.Over && m.job.Failure == ""
+	nodeIsOpen := m.record.Stage == "" // cleanNode has removed the record
 	switch {
 	case succeeded || !p.in.HasCheck:
 		p.stopJob(m)
@@ -292,10 +298,10 @@ func (p *planner) advanceChecking(m *member) {
 	case p.timeLeft(m) <= 0:
 		p.failNode(m, fmt.Sprintf("the check for %s has not succeeded within %s", m.Name, p.in.Deadline))
 	case m.job.Over:
-		p.reportWait(m, "waits for its check: "+m.job.Failure, false)
+		p.reportWait(m, "waits for its check: "+m.job.Failure)
 		p.stopJob(m)
 		m.checkAt = p.in.Now.Add(checkEvery)
-	case m.job.Kind == "" && m.record.Stage == "" && !p.in.Now.Before(m.checkAt):
+	case m.job.Kind == "" && nodeIsOpen && !p.in.Now.Before(m.checkAt):
 		p.addAction(m, Action{Start: Check})
 	}
 }

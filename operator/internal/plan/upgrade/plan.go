@@ -253,8 +253,13 @@ func (p *planner) addEvent(m *member, kind EventKind, text string) {
 	p.Events = append(p.Events, Event{Kind: kind, Node: m.Name, Text: text})
 }
 
-func (p *planner) reportWait(m *member, text string, routine bool) {
-	p.Events = append(p.Events, Event{Kind: EventWaiting, Node: m.Name, Text: text, Left: p.timeLeft(m), Routine: routine})
+func (p *planner) reportWait(m *member, text string) {
+	p.Events = append(p.Events, Event{Kind: EventWaiting, Node: m.Name, Text: text, Left: p.timeLeft(m)})
+}
+
+// reportRoutineWait is reportWait for a wait that is normal in an upgrade that goes well.
+func (p *planner) reportRoutineWait(m *member, text string) {
+	p.Events = append(p.Events, Event{Kind: EventWaiting, Node: m.Name, Text: text, Left: p.timeLeft(m), Routine: true})
 }
 
 func (p *planner) hasFailed() bool { return len(p.Memory.failures) > 0 }

@@ -137,6 +137,7 @@ func (p *planner) advancePool() {
 	case len(waiting) > 0 && !p.hasFailed():
 		p.takeNodes(waiting)
 	case p.inProgress():
+		// Wait for the nodes that are in progress.
 	case p.hasFailed():
 		p.endRun()
 	default:
@@ -158,6 +159,7 @@ func (p *planner) candidatesOf(waiting []*member) []*member {
 		m.postponed = m.postponed && inProgress
 		switch {
 		case m.postponed || defectOf(m.node) != "":
+			// The node is not a candidate now.
 		case m.setAside:
 			setAside = append(setAside, m)
 		default:
@@ -184,6 +186,7 @@ func (p *planner) takeNodes(waiting []*member) {
 	}
 	switch {
 	case slices.ContainsFunc(p.members, func(m *member) bool { return m.Stage == Checking && !m.Skipped }):
+		// No further node is taken until the user's check has succeeded.
 	case free < 0 || len(candidates) == 0:
 		p.waitOrLeaveOut(waiting, "the unavailable nodes of the pool ("+listOf(lacking)+"); --skip takes a node out of the pool")
 	case p.hasSurvey():
