@@ -93,7 +93,7 @@ func (snap *snapshot) noteApproval(i *instance) {
 	if g == nil {
 		g = i.old.grantFor(i.op.Name)
 	}
-	if g == nil || i.status.todo == todoReturn {
+	if g == nil || i.status.todo == todoRevokeGrant {
 		return
 	}
 	justSucceeded := i.status.state == v1alpha1.Succeeded && !i.storedStatus.State.Ended()
@@ -175,6 +175,7 @@ func (snap *snapshot) markComplete(op *v1alpha1.Operation, next *v1alpha1.Operat
 	}
 	switch {
 	case ends(v1alpha1.Succeeded):
+		// One pod that has succeeded is enough for the state Complete.
 	case ends(v1alpha1.Superseded):
 		next.State = string(v1alpha1.Superseded)
 	default:
