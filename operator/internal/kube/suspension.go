@@ -18,6 +18,7 @@ import (
 
 	"assent.dev/assent/internal/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=validatingadmissionpolicybindings,verbs=list
@@ -32,6 +33,8 @@ type SuspensionState struct {
 	Suspended bool
 	// Bindings changes with each suspension and each installation. It is empty if the bindings cannot be read.
 	Bindings string
+	// Installation is the zero value if the bindings cannot be read.
+	Installation workload.Installation
 }
 
 // Suspension tracks whether Assent is suspended, in every replica. A nil Suspension never is.
@@ -77,7 +80,8 @@ func (s *Suspension) Poll(ctx context.Context) {
 	if s.failing {
 		return
 	}
-	next := SuspensionState{Suspended: read.Suspended || s.lastRead, Bindings: read.Bindings}
+	next := read
+	next.Suspended = read.Suspended || s.lastRead
 	s.lastRead = read.Suspended
 	if next.Suspended != s.Active() {
 		log.FromContext(ctx).Info("the suspension has changed", "suspended", next.Suspended)
@@ -103,6 +107,11 @@ func SuspendableBindings(ctx context.Context, r client.Reader) ([]admissionregis
 	return list.Items, nil
 }
 
+// AnswersSuspensionProbe reports whether the binding is one of config/guards/suspension.yaml. An overlay may have changed its name's ends.
+func AnswersSuspensionProbe(b *admissionregistrationv1.ValidatingAdmissionPolicyBinding) bool {
+	return strings.Contains(b.Spec.PolicyName, "assent-suspension")
+}
+
 // ReadSuspension counts Assent as suspended if any of those bindings denies nothing. So the operator stops with the first patch of a
 // suspension, and goes on after the last patch of its end. It also stops when an uninstall has deleted them.
 func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, error) {
@@ -120,6 +129,9 @@ func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, erro
 	for i := range bindings {
 		b := &bindings[i]
 		state.Suspended = state.Suspended || !slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Deny)
+		if AnswersSuspensionProbe(b) {
+			state.Installation = workload.Installation{Binding: b.Name, UID: b.UID}
+		}
 		versions = append(versions, fmt.Sprintf("%s/%d", b.UID, b.Generation))
 	}
 	slices.Sort(versions)

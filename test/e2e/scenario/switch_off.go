@@ -29,8 +29,16 @@ func (r *Run) suspendAndResume(ctx context.Context) error {
 
 func (r *Run) uninstallAndInstall(ctx context.Context) error {
 	uninstall := fmt.Sprintf("kubectl delete -k '%s' -l '!assent.dev/stays' --ignore-not-found", filepath.Join(r.o.Root, "config", "all"))
+	// This PDB would block the drain for good if it stayed.
+	for _, command := range []string{
+		"annotate statefulset etcd assent.dev/eviction.pdb=DenyAll", "wait pdb etcd-eviction-guard --for=jsonpath={.spec.minAvailable}=2147483647",
+	} {
+		if err := r.kubectl(ctx, command); err != nil {
+			return err
+		}
+	}
 	return r.whileSwitchedOff(ctx, "uninstalled",
-		func() error { return r.shell(ctx, uninstall) },
+		func() error { return r.shell(ctx, uninstall+" && kubectl wait pdb etcd-eviction-guard --for=delete") },
 		func() error { return r.s.Reinstall(ctx) })
 }
 

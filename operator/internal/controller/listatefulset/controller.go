@@ -76,7 +76,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	if !ok {
 		c.forget(req.NamespacedName)
-		return reconcile.Result{}, nil
+		return reconcile.Result{}, c.deleteLeftoverPDB(ctx, req.NamespacedName)
 	}
 	memory.pods.Store(int64(max(in.Size(), plan.Replicas(in.Set))))
 	p := plan.Make(in)

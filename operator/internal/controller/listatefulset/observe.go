@@ -28,6 +28,7 @@ func (c *Controller) observe(
 	if !reads.Get(ctx, key.Name, in.Set) || !in.Set.DeletionTimestamp.IsZero() {
 		return in, look, false, reads.Err
 	}
+	in.Installation = c.deps.Suspension.State().Installation
 	ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
 	reads.Together(atOnce,
 		func(reads *kube.Reads) {

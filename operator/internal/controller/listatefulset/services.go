@@ -97,6 +97,8 @@ func selectorConfiguration(s *metav1.LabelSelector) *applymeta.LabelSelectorAppl
 }
 
 func ownerConfiguration(o metav1.OwnerReference) *applymeta.OwnerReferenceApplyConfiguration {
-	return applymeta.OwnerReference().WithAPIVersion(o.APIVersion).WithKind(o.Kind).WithName(o.Name).WithUID(o.UID).
-		WithController(true).WithBlockOwnerDeletion(true)
+	owner := applymeta.OwnerReference().WithAPIVersion(o.APIVersion).WithKind(o.Kind).WithName(o.Name).WithUID(o.UID)
+	owner.Controller = o.Controller
+	owner.BlockOwnerDeletion = o.BlockOwnerDeletion
+	return owner
 }

@@ -28,6 +28,8 @@ type Input struct {
 	Services []corev1.Service
 	// Budgets are the PodDisruptionBudgets of the namespace, without those of other sets.
 	Budgets []policyv1.PodDisruptionBudget
+	// Installation owns the PDB of a stand-in, if it is known.
+	Installation workload.Installation
 	// Claims that carry the set's label.
 	Claims []corev1.PersistentVolumeClaim
 	// Marked are claims, by UID, that were marked in this process so that nobody prunes them. It is only read.

@@ -17,6 +17,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 func (w *world) clients(c *v1alpha1.ClientService) *world {
@@ -272,4 +273,24 @@ func TestPDBOfAStandInOutlastsTheOperator(t *testing.T) {
 			require.Equal(t, c.followsSize, b.Spec.MinAvailable == nil)
 		})
 	}
+}
+
+func TestPDBGoesWithTheInstallation(t *testing.T) {
+	in := set("db", 3, "a").settle().Input
+	in.Installation = workload.Installation{Binding: "hold", UID: "first"}
+	require.Nil(t, toBudgets(in).apply, "a LiStatefulSet's PDB outlasts an uninstall")
+
+	in.Set.Spec.Guards = &v1alpha1.Guards{Hold: v1alpha1.HoldByOwner}
+	for _, uid := range []types.UID{"first", "second"} {
+		in.Installation.UID = uid
+		pdb := toBudgets(in).apply
+		require.Equal(t, []metav1.OwnerReference{in.Installation.OwnerReference()}, pdb.OwnerReferences)
+		require.Equal(t, "db", workload.SetOfPDB(pdb))
+		in.Budgets = []policyv1.PodDisruptionBudget{*pdb}
+		require.Nil(t, toBudgets(in).apply)
+		require.Empty(t, toBudgets(in).remove)
+	}
+
+	in.Set.Spec.Guards = nil
+	require.True(t, metav1.IsControlledBy(toBudgets(in).apply, in.Set), "a LiStatefulSet that takes over the pods takes over the PDB")
 }

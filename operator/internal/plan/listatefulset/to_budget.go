@@ -39,7 +39,7 @@ func toBudgets(in Input) budgets {
 	for i := range in.Budgets {
 		b := &in.Budgets[i]
 		switch {
-		case b.Name == want.Name && ours(in.Set, b), metav1.IsControlledBy(b, in.Set):
+		case b.Name == want.Name && isOwnPDB(in.Set, b), metav1.IsControlledBy(b, in.Set):
 			mine = b
 		case workload.Selects(b, in.Pods...), slices.ContainsFunc(in.Resting, func(r *Block) bool { return slices.Contains(r.selectedBy, b.Name) }):
 			others = append(others, b.Name)
@@ -50,14 +50,14 @@ func toBudgets(in Input) budgets {
 		return budgetOfWorkload(mine, others)
 	}
 	taken := slices.ContainsFunc(in.Budgets, func(b policyv1.PodDisruptionBudget) bool {
-		return b.Name == want.Name && !ours(in.Set, &b)
+		return b.Name == want.Name && !isOwnPDB(in.Set, &b)
 	})
 	out := budgets{}
 	off := budgetMode(in.Set) == v1alpha1.PDBNone
 	switch {
 	case off && mine != nil && mine.DeletionTimestamp.IsZero():
 		out.remove = append(out.remove, *mine)
-	case !off && !taken && (mine == nil || !metav1.IsControlledBy(mine, in.Set) || !budgetIsAsWanted(mine, want)):
+	case !off && !taken && (mine == nil || !budgetIsAsWanted(mine, want)):
 		out.apply = want
 	}
 	out.guard = guarded(want.Name, budgetMode(in.Set), taken, others)
@@ -120,11 +120,14 @@ func budget(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 }
 
 // outlastOperator prepares a stand-in's PDB for a suspension or an uninstall. The label lets people delete all such PDBs at once.
-// One that stays must follow the StatefulSet's replicas by itself: after a scale-in, its minAvailable would block every drain.
-// While pods are still to leave, only minAvailable counts them.
+// An operator for one namespace does not know the installation. Its PDB stays, and must follow the StatefulSet's replicas by itself:
+// after a scale-in, its minAvailable would block every drain. While pods are still to leave, only minAvailable counts them.
 func outlastOperator(in Input, b *policyv1.PodDisruptionBudget) {
 	if workload.Of(in.Set).Creates() {
 		return
+	}
+	if in.Installation.UID != "" {
+		b.OwnerReferences = []metav1.OwnerReference{in.Installation.OwnerReference()}
 	}
 	facts := workload.FactsOf(in.Set)
 	b.Labels[v1alpha1.LabelGuard] = string(facts.Hold)
@@ -134,7 +137,15 @@ func outlastOperator(in Input, b *policyv1.PodDisruptionBudget) {
 	}
 }
 
+func isOwnPDB(set *v1alpha1.LiStatefulSet, pdb *policyv1.PodDisruptionBudget) bool {
+	return ours(set, pdb) || (workload.OwnedByInstallation(pdb) && workload.SetOfPDB(pdb) == set.Name)
+}
+
 func budgetIsAsWanted(have, want *policyv1.PodDisruptionBudget) bool {
+	isWantedOwner := func(owner metav1.OwnerReference) bool { return owner.UID == want.OwnerReferences[0].UID }
+	if !slices.ContainsFunc(have.OwnerReferences, isWantedOwner) {
+		return false
+	}
 	return carries(have.Labels, want.Labels) && reflect.DeepEqual(have.Spec.MinAvailable, want.Spec.MinAvailable) &&
 		reflect.DeepEqual(have.Spec.MaxUnavailable, want.Spec.MaxUnavailable) && equality.Semantic.DeepEqual(have.Spec.Selector, want.Spec.Selector)
 }

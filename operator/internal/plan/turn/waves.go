@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -150,7 +149,7 @@ func (p *Picker) demandOnPDBs(members []*member) demand {
 			continue
 		}
 		for _, pdb := range p.pdbsOf(m.pod) {
-			if !metav1.IsControlledBy(pdb, m.set) {
+			if workload.SetOfPDB(pdb) != m.set.Name {
 				need[p.limitOf(pdb)]++
 			}
 		}

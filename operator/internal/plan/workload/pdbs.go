@@ -5,7 +5,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/question"
@@ -14,9 +13,9 @@ import (
 // PDBsOf says whether the set's own PDB selects the Pod, and lists the others that do.
 func PDBsOf(pod *corev1.Pod, set string, all []policyv1.PodDisruptionBudget) (own bool, others []*policyv1.PodDisruptionBudget) {
 	for i := range all {
-		switch owner := metav1.GetControllerOfNoCopy(&all[i]); {
+		switch {
 		case !Selects(&all[i], *pod):
-		case owner != nil && owner.Kind == "LiStatefulSet" && owner.Name == set:
+		case set != "" && SetOfPDB(&all[i]) == set:
 			own = true
 		default:
 			others = append(others, &all[i])

@@ -19,6 +19,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
+	"assent.dev/assent/operator/internal/plan/workload"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -80,7 +81,7 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 	for _, last := range []bool{false, true} {
 		for i := range bindings {
 			b := &bindings[i]
-			if strings.Contains(b.Spec.PolicyName, "assent-suspension") != last {
+			if kube.AnswersSuspensionProbe(b) != last {
 				continue
 			}
 			if err := e.patch(ctx, b, object{"spec": object{"validationActions": []any{action}}}); err != nil {
@@ -139,7 +140,7 @@ func (e Editor) releasePods(ctx context.Context, set *look.Set) (needs []string,
 func (e Editor) deletePDB(ctx context.Context, set *look.Set) error {
 	pdb := &policyv1.PodDisruptionBudget{}
 	found, err := kube.Get(ctx, e.Client, client.ObjectKey{Namespace: set.Namespace, Name: listatefulset.BudgetName(set.LiStatefulSet)}, pdb)
-	if !found || !metav1.IsControlledBy(pdb, set.LiStatefulSet) {
+	if !found || workload.SetOfPDB(pdb) != set.Name {
 		return err
 	}
 	if err := e.Client.Delete(ctx, pdb, client.Preconditions{UID: &pdb.UID}); client.IgnoreNotFound(err) != nil {

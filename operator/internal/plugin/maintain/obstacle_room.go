@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/turn"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 // karpenterNodePool is the label of the nodes that Karpenter has created.
@@ -83,7 +84,7 @@ func (s *survey) limitsOf(r *resident) map[string]limit {
 		return limits
 	}
 	for _, pdb := range turn.PDBsSelecting(r.Pod, s.pdbs) {
-		ofItsSet := r.member != nil && metav1.IsControlledBy(pdb, r.member.Set)
+		ofItsSet := r.member != nil && workload.SetOfPDB(pdb) == r.member.Set.Name
 		allowed := fullAllowance(pdb)
 		// A PDB that allows nothing is reported as that.
 		if !ofItsSet && allowed > 0 && statefulpod.Ready(r.Pod) {

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
-	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/workload"
 )
 
 func selects(selector *metav1.LabelSelector, of map[string]string) bool {
@@ -23,7 +23,7 @@ func selects(selector *metav1.LabelSelector, of map[string]string) bool {
 // selectorOf selects nothing for a PDB that Assent keeps, which may allow nothing on purpose.
 func selectorOf(b *policyv1.PodDisruptionBudget) labels.Selector {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-	if owner := metav1.GetControllerOf(b); err != nil || owner != nil && owner.APIVersion == v1alpha1.GroupVersion.String() {
+	if err != nil || workload.SetOfPDB(b) != "" {
 		return labels.Nothing()
 	}
 	return selector
