@@ -105,6 +105,9 @@ func (a *advisor) addCaveat(m *member, text string) {
 		a.needsConnection(text, `{ports: {rabbitmq: 15671}, tls: {caSecretRef: {name: ${SECRET:?}}}}`)
 	case says("rabbitmq_prometheus"):
 		a.add(ToDo{Text: text, Command: a.inEachPod(m, "rabbitmq-plugins", "enable", "rabbitmq_prometheus")})
+	case says("ACL SETUSER"):
+		text += " (set OLD_PASSWORD and NEW_PASSWORD first; docs/guard-a-database.md has the further steps)"
+		a.add(ToDo{Text: text, Command: a.addRedisPassword(m)})
 	default:
 		a.add(ToDo{Text: text})
 	}
@@ -112,6 +115,19 @@ func (a *advisor) addCaveat(m *member, text string) {
 
 // inEachPod returns a command that runs in all of the member's pods.
 func (a *advisor) inEachPod(m *member, command ...string) string {
+	return a.forEachPod(m, a.kubectl("exec")+` "$pod" -- `+a.shell.Words(command...))
+}
+
+// addRedisPassword returns a command that makes each server accept a second password. The passwords go through the standard input,
+// since the API server logs the arguments of an exec. redis-cli -x reads its last argument from there, and REDISCLI_AUTH is its login.
+func (a *advisor) addRedisPassword(m *member) string {
+	const passwords = `printf '%s\n>%s' "${OLD_PASSWORD:?}" "${NEW_PASSWORD:?}"`
+	const inPod = `IFS= read -r REDISCLI_AUTH; export REDISCLI_AUTH; $(command -v redis-cli || echo valkey-cli) -x ACL SETUSER default`
+	return a.forEachPod(m, passwords+" | "+a.kubectl("exec", "-i")+` "$pod" -- `+a.shell.Words("sh", "-c", inPod))
+}
+
+// forEachPod returns a loop of the shell, in whose body $pod is the name of one of the member's pods.
+func (a *advisor) forEachPod(m *member, body string) string {
 	var pods []string
 	for _, p := range m.pods {
 		pods = append(pods, p.Name)
@@ -121,5 +137,5 @@ func (a *advisor) inEachPod(m *member, command ...string) string {
 			pods = append(pods, fmt.Sprintf("%s-%d", m.Name, i))
 		}
 	}
-	return "for pod in " + a.shell.Words(pods...) + "; do " + a.kubectl("exec") + ` "$pod" -- ` + a.shell.Words(command...) + "; done"
+	return "for pod in " + a.shell.Words(pods...) + "; do " + body + "; done"
 }

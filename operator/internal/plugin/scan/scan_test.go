@@ -158,7 +158,7 @@ func TestRisks(t *testing.T) {
 	db, one := set("db", "image: etcd"), budget("one", "db", "maxUnavailable: 1")
 	diskless, arbiter := db.DeepCopy(), sized(1, set("db-arbiter", "image: mongo", release))
 	diskless.Spec.VolumeClaimTemplates, arbiter.Spec.VolumeClaimTemplates = nil, nil
-	ours := parsed[policyv1.PodDisruptionBudget](`{metadata: {ownerReferences: [{apiVersion: assent.dev/v1alpha1, controller: true}]},
+	ours := parsed[policyv1.PodDisruptionBudget](`{metadata: {ownerReferences: [{apiVersion: assent.dev/v1alpha1, kind: LiStatefulSet, name: db, controller: true}]},
 		spec: {selector: {}, maxUnavailable: 0}}`)
 	for _, c := range []struct {
 		all  objects

@@ -2,7 +2,9 @@ package scan
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -138,7 +140,7 @@ func TestConnectionCommandsSettleTheirToDo(t *testing.T) {
 	})
 }
 
-func TestEachShippedCaveatAboutTheConnectionHasACommand(t *testing.T) {
+func TestEachShippedCaveatHasACommand(t *testing.T) {
 	systems, err := Shipped()
 	require.NoError(t, err)
 	for _, system := range systems {
@@ -146,8 +148,22 @@ func TestEachShippedCaveatAboutTheConnectionHasACommand(t *testing.T) {
 			m := &member{StatefulSet: set("db", "image: x")}
 			a := &advisor{group: &group{Namespace: &Namespace{}, members: []*member{m}, system: system, name: "db"}, plan: &Plan{}}
 			a.addCaveat(m, caveat.Text)
-			isOnlyAWarning := strings.HasPrefix(caveat.Text, "before you change the password")
-			require.Equal(t, isOnlyAWarning, a.access.ToDo[0].Command == "", caveat.Text)
+			require.NotEmpty(t, a.access.ToDo[0].Command, caveat.Text)
 		}
 	}
+}
+
+func TestRedisPasswordsStayOutOfTheArguments(t *testing.T) {
+	m := &member{StatefulSet: sized(1, set("db", "image: redis"))}
+	a := &advisor{group: &group{Namespace: &Namespace{}, members: []*member{m}, name: "db"}}
+	dir := t.TempDir()
+	const redisCLI = "#!/bin/sh\necho \"login $REDISCLI_AUTH, $* $(cat)\"\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "redis-cli"), []byte(redisCLI), 0o700))
+	const kubectl = `kubectl() { [[ $* != *secret* ]] || exit 1; while [[ $1 != -- ]]; do shift; done; shift; "$@"; }; `
+
+	shell := exec.CommandContext(t.Context(), "bash", "-c", kubectl+a.addRedisPassword(m))
+	shell.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "OLD_PASSWORD=old secret", `NEW_PASSWORD=new "secret" $x`}
+	out, err := shell.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Equal(t, "login old secret, -x ACL SETUSER default >new \"secret\" $x\n", string(out))
 }
