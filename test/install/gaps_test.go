@@ -20,7 +20,7 @@ func switchesAreTheOperators(u *tenant) {
 	} {
 		require.Contains(u, u.refused(command), "only the operator sets it")
 	}
-	require.Contains(u, u.refused("label lss db assent.dev/guard=none"), "only the operator writes it")
+	require.Contains(u, u.refused("label lss db assent.dev/guard=none --overwrite"), "only the operator writes it")
 }
 
 func unaskedRestartsAreWarnedOf(u *tenant) {
