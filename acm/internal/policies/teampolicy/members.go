@@ -181,7 +181,7 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m
 		return found.mesh.Advice(), false
 	case found.problem != nil:
 		return found.problem.Error(), false
-	case found.encryption.pods[p.UID] && aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
+	case aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")) && found.encryption.pods[p.UID]:
 		return found.encryption.advice(write), true
 	case aboutTLS.MatchString(ofRequest.ReplaceAllString(problem, "")):
 		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}", true
