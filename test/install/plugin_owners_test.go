@@ -39,7 +39,7 @@ func guardsPodsOfAnOwner(u *onCall) {
   spec: {nodeName: TENANT-2, containers: [{name: main, image: v1}], volumes: [{name: data, persistentVolumeClaim: {claimName: wiki}}]}}}}`)
 	as, node := u.editor(), u.ns+"-2"
 	u.says("kubectl assent scan -A"+as, done, "Owner +ConfigMap pg\n +Pods +pg-1, pg-2, pg-3\n +Protected +by PDB pg-primary, pg-replica\n", "kubectl assent guard pg ",
-		`Single pod +1 application, .*/wiki\.`, "4 pods with a PVC in 2 applications.* 0 by Assent, 3 only by a PDB, 1 by nothing\nexit")
+		`Single pod +1 application, .*/wiki\.`, "4 pods in 2 applications.* 0 by Assent, 3 only by a PDB, 1 by nothing\nexit")
 	u.says("kubectl assent scan -o wide"+as, done, `Owner +Deployment wiki\n +Pods +wiki-\S+\n +Protected +by nothing`)
 	u.says("kubectl assent preview drain "+node+as, done, "pg-2: protected by PDB pg-replica, which allows 1 disruption now", `wiki-\S+: protected by nothing`)
 

@@ -34,7 +34,7 @@ const (
 	enforceTrial = "kubectl assent guard -A"
 	endTrial     = "kubectl assent guard -A --off"
 	printTrial   = "kubectl assent guard -A --observe --print > trial.yaml"
-	printEnforce = "kubectl assent guard -A --print > trial.yaml"
+	printEnforce = "kubectl assent guard -A --print > enforced.yaml && mv enforced.yaml trial.yaml"
 )
 
 // patiently is added to a command, so that its waits do not depend on the machine's speed.

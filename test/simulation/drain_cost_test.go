@@ -61,22 +61,10 @@ func idlePool(t *testing.T, disks func(*World), events tally) *pool {
 	return p
 }
 
-// nodeWithPods returns the first node with that many pods. Which one it is changes with the order of the operator's writes.
-func (p *pool) nodeWithPods(count int) string {
-	for _, node := range objects[*corev1.Node](p.World, nodeKind) {
-		if len(p.podsOn(node.Name)) == count {
-			return node.Name
-		}
-	}
-	require.Failf(p.t, "no node to measure", "none has %d pods; give idlePool another seed", count)
-	return ""
-}
-
 func noDisks(*World) {}
 
 // TestDrainCost bounds the operator's writes and Events for each pod of a drained node. The node's own are included.
 func TestDrainCost(t *testing.T) {
-	const moved = 5 // the bounds spread the node's own writes over this many pods
 	for name, c := range map[string]struct {
 		evicted              bool
 		disks                func(*World)
@@ -95,9 +83,10 @@ func TestDrainCost(t *testing.T) {
 				writes[fmt.Sprintf("%s %s", wr.Verb, wr.Kind)]++
 				return nil
 			}
-			node := p.nodeWithPods(moved)
+			moved := len(p.podsOn("n1"))
+			require.Positive(t, moved)
 
-			p.upgrades = []*upgrade{{node: node, drained: c.evicted, next: p.Clock.Now()}}
+			p.upgrades = []*upgrade{{node: "n1", drained: c.evicted, next: p.Clock.Now()}}
 			p.runUntil("the node to be upgraded, and its pods to be back", 5*time.Minute, func() bool {
 				p.slowDownPods(podStartTime)
 				return p.allDone() && p.available()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -178,6 +179,13 @@ func (t *trial) enforce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if t.print && len(change.TrialManifests(read.Policies)) == 0 {
+		return fmt.Errorf("the cluster has no Policy of a trial here, so nothing is printed; apply the output of: %s", t.guardCommand("--observe", "--print"))
+	}
+	finalHolds, err := t.readFinalHolds(ctx)
+	if err != nil {
+		return err
+	}
 	var changed []changedSets
 	observed := 0
 	for i := range read.Policies {
@@ -187,7 +195,11 @@ func (t *trial) enforce(ctx context.Context) error {
 		}
 		observed++
 		name, sets := applicationsOf(read, p)
-		why := change.WhyNotEnforced(read, p)
+		hold := finalHolds[client.ObjectKeyFromObject(p)]
+		why := change.WhyNotEnforced(read, p, hold)
+		if why == "" && hold != nil && change.InTrial(p) {
+			t.say("Warning: %s/%s: %s", p.Namespace, name, hold.Text)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -216,9 +228,28 @@ func (t *trial) enforce(ctx context.Context) error {
 	t.awaitSets(ctx, "the operator does not hold all pods", changed, t.editor.IsEnforced)
 	t.say("Enforced: %d. Still observed: %d. No pod restarts.\n  To see whether a drain would wait: %s", len(changed), observed-len(changed), t.commandLine("status", nil))
 	if len(changed) < observed {
-		t.say("  To enforce an application whose members the ACM does not see, name its sets: kubectl assent guard NAME -n NAMESPACE")
+		t.say("  To enforce an application that stays in the trial, name its sets: kubectl assent guard NAME -n NAMESPACE")
 	}
 	return nil
+}
+
+// readFinalHolds returns, by their Policy, the applications that may never be able to spare a member.
+func (t *trial) readFinalHolds(ctx context.Context) (map[client.ObjectKey]*scan.FinalHold, error) {
+	systems, err := scan.Shipped()
+	if err != nil {
+		return nil, err
+	}
+	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.everywhere)
+	if err != nil {
+		return nil, err
+	}
+	holds := map[client.ObjectKey]*scan.FinalHold{}
+	for _, a := range scan.Make(in, systems, t.shell(t.cmd), scan.Wish{}).Applications {
+		if a.FinalHold != nil {
+			holds[client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy}] = a.FinalHold
+		}
+	}
+	return holds, nil
 }
 
 func (t *trial) end(ctx context.Context) error {

@@ -176,7 +176,7 @@ func (c access) advice(a decision.ApplicationRef, found finding, p *facts.Pod, m
 	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT:
 		return "the member is slow or hangs, so check its load and its log; a Policy can raise the collector's timeout_seconds", false
 	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN && (found.from != "" || found.problem == nil): // else the password could not be read
-		return "the login is refused; " + c.loginAdvice(a, found, write), true
+		return "the login is refused; " + c.loginAdvice(a, found, write) + c.tokenAdvice(), true
 	case found.mesh != "":
 		return found.mesh.Advice(), false
 	case found.problem != nil:
@@ -205,6 +205,14 @@ func (c access) loginAdvice(a decision.ApplicationRef, found finding, write stri
 		tried = "the platform team has turned off passwords from pods"
 	}
 	return fmt.Sprintf("%s; for a login of your choice, %s connection: {username: USER, secretRef: {name: SECRET, keys: {password: KEY}}}", tried, write)
+}
+
+// tokenAdvice is for a shipped system whose pods have no password, such as Consul. It is empty for any other.
+func (c access) tokenAdvice() string {
+	if c.hints == nil || len(c.hints.Logins) > 0 {
+		return ""
+	}
+	return "; if the members want a token, write only connection: {secretRef: {name: SECRET, keys: {token: KEY}}}"
 }
 
 func (c access) portKey() string {

@@ -172,13 +172,17 @@ func freePolicyName(namespace, wanted string, taken map[string]bool) string {
 	}
 }
 
-// WhyNotEnforced is empty if the ACM sees the members of all applications that a Policy of the trial decides about.
-func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy) string {
+// WhyNotEnforced is empty if the ACM sees the members of all applications that a Policy of the trial decides about,
+// and their drains can end. The final hold may be nil.
+func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy, hold *scan.FinalHold) string {
 	for i := range trial.Applications {
 		a := &trial.Applications[i]
 		if a.Namespace == p.Namespace && a.Policy == p.Name && a.Members != report.MembersSeen {
 			return a.WhyNotSeen
 		}
+	}
+	if hold != nil && hold.Certain {
+		return hold.Text + ": " + hold.Command
 	}
 	return ""
 }

@@ -15,6 +15,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
 )
 
@@ -86,6 +87,19 @@ func TestPlanTrial(t *testing.T) {
 			require.Nil(t, entry.Create)
 			require.Contains(t, entry.Why, "is left alone")
 		})
+	}
+}
+
+func TestTwoVotersStayInTheTrial(t *testing.T) {
+	for replicas, stays := range map[int32]bool{2: true, 3: false} {
+		n := &scan.Namespace{Sets: []appsv1.StatefulSet{plainSet("db", "etcd", replicas)}}
+		p := PlanTrial(scanOf(t, n)).Entries[0].Create
+		n.Policies = guard.Policies{*p}
+		_, applications := scanOf(t, n)
+		require.Equal(t, p.Name, applications[0].Plan.Policy)
+		seen := &report.Trial{Applications: []report.TrialApplication{{Namespace: "shop", Policy: p.Name, Members: report.MembersSeen}}}
+		why := WhyNotEnforced(seen, p, applications[0].FinalHold)
+		require.Equal(t, stays, strings.Contains(why, "held for good"), why)
 	}
 }
 

@@ -24,6 +24,8 @@ type Access struct {
 	Ports          []int  `json:"ports,omitempty"`
 	// ToDo is what only a person can do so that the ACM sees the members, and no hold is final.
 	ToDo []ToDo `json:"toDo,omitempty"`
+	// FinalHold is one of ToDo, or nil.
+	FinalHold *FinalHold `json:"-"`
 }
 
 // Secret is one that will be used. Of the keys for one purpose, the first that it has counts.

@@ -99,6 +99,8 @@ func (a *advisor) addCaveat(m *member, text string) {
 		a.needsConnection(text, givesClientCert)
 	case says("caSecretRef"), says("SCRAM or TLS"):
 		a.needsConnection(text, givesCA)
+	case says("spec.connection.secretRef"):
+		a.needsConnection(text, givesPassword)
 	case says("a token"):
 		a.needsConnection(text, givesToken)
 	case says("the management API has TLS"):

@@ -7,6 +7,13 @@ import (
 	"assent.dev/assent/operator/internal/plan/cause"
 )
 
+// FinalHold is the to-do of an application that may never be able to spare a member.
+type FinalHold struct {
+	ToDo
+	// Certain is false if that depends on the database's settings.
+	Certain bool
+}
+
 // noteFinalHold announces that two members can never spare one.
 func (a *advisor) noteFinalHold() {
 	if !a.system.holds || a.pods() != 2 || acceptsOutage(a.own) {
@@ -20,10 +27,12 @@ func (a *advisor) noteFinalHold() {
 		why = "2 members have no majority while one is away, so"
 	}
 	patch := func(policy string) string { return a.shell.AcceptOutage(a.members[0].Namespace, policy) }
-	a.add(ToDo{
+	todo := ToDo{
 		Text:    why + " drains and rollouts are held for good; add a third, or accept the outage",
 		Command: a.writePolicy("-outage", "checks", a.shell.Words(cause.OutageAccepted), patch),
-	})
+	}
+	a.add(todo)
+	a.access.FinalHold = &FinalHold{ToDo: todo, Certain: a.system.votes}
 }
 
 func acceptsOutage(p *v1alpha1.Policy) bool {

@@ -36,7 +36,7 @@ func (a *advisor) noteNetworkPolicies(m *member, port int) {
 		shell := a.shell
 		shell.SystemNamespace = acmNamespace
 		a.addForSight(ToDo{
-			Text:    fmt.Sprintf("NetworkPolicy %s %s port %d; open it to the ACM", isolating[0].Name, verb, port),
+			Text:    fmt.Sprintf("%s %s %s port %d; open it to the ACM", cmp.Or(isolating[0].Kind, "NetworkPolicy"), isolating[0].Name, verb, port),
 			Command: shell.AdmitACM(m.Namespace, m.Name, a.isolatedPodsOf(m, isolating[0]), []int{port}),
 		})
 		return

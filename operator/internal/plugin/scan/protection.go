@@ -25,7 +25,7 @@ const (
 	Unknown Protection = "Unknown"
 )
 
-// Pod is one with a PVC.
+// Pod is a stateful one: it has a PVC, belongs to a recognized system, or is guarded.
 type Pod struct {
 	Name       string     `json:"name"`
 	Node       string     `json:"node,omitempty"`
@@ -44,7 +44,7 @@ type PDB struct {
 	Allows int32 `json:"allows"`
 }
 
-// Sum counts the pods with a PVC, and their applications.
+// Sum counts the stateful pods, and their applications.
 type Sum struct {
 	Applications int                `json:"applications"`
 	Pods         int                `json:"pods"`
@@ -67,7 +67,7 @@ func sumOf(all []Application) *Sum {
 	return s
 }
 
-// addProtection lists the pods with a PVC, and the PDBs of all pods.
+// addProtection lists the stateful pods, and the PDBs of all pods.
 func (g *group) addProtection(a *Application) {
 	if !g.in.NoBudgets {
 		a.PDBs = []string{}
@@ -79,7 +79,7 @@ func (g *group) addProtection(a *Application) {
 			}
 		}
 		for _, p := range m.pods {
-			if hasPVC(p) {
+			if hasPVC(p) || g.system != nil || p.Labels[v1alpha1.LabelSet] != "" {
 				a.Pods = append(a.Pods, g.protected(p))
 			}
 		}

@@ -65,6 +65,15 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	if err != nil {
 		return Input{}, err
 	}
+	ciliumPolicies, err := readCiliumPolicies(ctx, c, where)
+	if err != nil {
+		return Input{}, err
+	}
+	for i := range ciliumPolicies {
+		if err := in.addCiliumPolicy(&ciliumPolicies[i], ""); err != nil {
+			return Input{}, err
+		}
+	}
 	// Only a list that was read has a version.
 	in.NoBudgets, in.NoStandIns, in.Lacks = budgets.ResourceVersion == "", standIns.ResourceVersion == "" && !in.NotInstalled, c.Lacks
 	for _, list := range append(owners, sets, pods, budgets, networks, policies, standIns) {
@@ -102,12 +111,21 @@ var Kinds = map[schema.GroupVersionKind]func() client.Object{
 	policyv1.SchemeGroupVersion.WithKind("PodDisruptionBudget"): func() client.Object { return &policyv1.PodDisruptionBudget{} },
 	networkingv1.SchemeGroupVersion.WithKind("NetworkPolicy"):   func() client.Object { return &networkingv1.NetworkPolicy{} },
 	v1alpha1.GroupVersion.WithKind("Policy"):                    func() client.Object { return &v1alpha1.Policy{} },
+	ciliumPolicyKind:                                            nil, // it is converted
+	// helm template prints this version for charts that ask the cluster which it has.
+	{Group: policyv1.GroupName, Version: "v1beta1", Kind: "PodDisruptionBudget"}: func() client.Object { return &policyv1.PodDisruptionBudget{} },
 }
 
 // Of takes manifests of Kinds. Those without a namespace are in the given one.
 func Of(manifests []*unstructured.Unstructured, namespace string) (Input, error) {
 	in := Input{NoStandIns: true, FromFiles: true}
 	for _, m := range manifests {
+		if m.GroupVersionKind() == ciliumPolicyKind {
+			if err := in.addCiliumPolicy(m, namespace); err != nil {
+				return Input{}, err
+			}
+			continue
+		}
 		o := Kinds[m.GroupVersionKind()]()
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, o); err != nil {
 			return Input{}, fmt.Errorf("%s %.80q: %w; kubectl apply --dry-run=server names the field", m.GetKind(), m.GetName(), err)

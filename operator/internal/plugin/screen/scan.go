@@ -70,7 +70,7 @@ func (p *page) sum(s *scan.Sum) {
 	if s.PodsOnly > 0 {
 		byAssent += fmt.Sprintf(" (%d by readiness alone)", s.PodsOnly)
 	}
-	line := fmt.Sprintf("%s with a PVC in %s. Protected in a drain: %s, %d only by a PDB, %d by nothing",
+	line := fmt.Sprintf("%s in %s. Protected in a drain: %s, %d only by a PDB, %d by nothing",
 		count(s.Pods, "pod"), count(s.Applications, "application"), byAssent, by[scan.ByPDB], by[scan.ByNothing])
 	if by[scan.Unknown] > 0 {
 		line += fmt.Sprintf(", %d unknown", by[scan.Unknown])
