@@ -1,7 +1,7 @@
 # The bindings with the label assent.dev/suspendable hold pods for the operator. See docs/switch-off.md.
 #
 # A suspension patches their validationActions from Deny to Audit. Warn would not do: applying the manifests adds Deny again, and
-# the API server refuses a binding with both Deny and Warn.
+# the API server refuses a binding with both Deny and Warn. Manifests suspend in another way: see config/components/suspended.
 #
 # An uninstall deletes them. Each paramKind keeps a binding that stays, since the API server stops watching a built-in kind with
 # its last binding, and never begins again (calculatePolicyData in k8s.io/apiserver).

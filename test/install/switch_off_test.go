@@ -124,7 +124,7 @@ func (s *switchOff) suspendWithOperator() {
 	halfway, surplus := u.pods(), s.shrinking.pods()
 
 	u.does("kubectl assent suspend"+s.asEditor, failed, "ask a cluster admin")
-	u.does("kubectl assent suspend --dry-run", done, "Dry run", s.shrinking.ns+"/db: its scale-in would delete PVCs", "a preparation of db-2 is called off")
+	u.does("kubectl assent suspend --dry-run", done, "Dry run", s.shrinking.ns+"/db: its scale-in would delete PVCs", "a preparation of db-2 is called off, so check that member: gate.open")
 	u.awaitsHold(statefulSetController, "db-2")
 	u.does(s.fromPage("Suspend"), done, "Assent is suspended", "LiStatefulSets still need the operator")
 	for _, rolls := range []*onCall{u, s.targeted} {
@@ -194,7 +194,7 @@ func (s *switchOff) operatorReturns() {
 	}
 }
 
-// changeSettings applies two components over config/guards, while the operator is down.
+// changeSettings applies three components over config/guards, while the operator is down.
 func (s *switchOff) changeSettings() {
 	u := s.labeled
 	system := &tenant{u.T, u.tenant.cp, u.tenant.c, "kube-node-lease"}
@@ -204,6 +204,14 @@ func (s *switchOff) changeSettings() {
 	system.awaitsAnswer("db-0", "<nil>")
 	system.kubectl("delete statefulset db --wait=false")
 	u.awaitsAnswer("db-0", unansweredText)
+
+	// The resumes by hand have left their own entries in the bindings' managedFields.
+	s.applyGuardsWith("suspended")
+	u.awaitsAnswer("db-0", "<nil>")
+	u.does("kubectl assent resume", failed, "the suspension is in Assent's manifests")
+	apply(u.T, u.tenant.cp, "guards", nowhere)
+	u.awaitsAnswer("db-0", unansweredText)
+	u.awaitsHold(statefulSetController, "db-1")
 
 	s.shrinking.kubectl("annotate statefulset db assent.dev/eviction.unanswered=Refuse")
 	s.applyGuardsWith("unanswered-pdb")

@@ -59,6 +59,7 @@ func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
 	c.requireHoldsNewSet("before")
 	c.must(strings.Replace(switchOffPage(t, "Uninstall with kubectl"), "config/all", "assent", 1))
 	c.requireLeavesToKubernetes("before")
+	require.Equal(t, "Active", c.must("kubectl get namespace platform -o jsonpath={.status.phase}"), "others may have workloads there")
 	c.must(switchOffPage(t, "Clean up after an uninstall"))
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
 	require.Equal(t, before, c.must(guards))

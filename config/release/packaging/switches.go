@@ -32,13 +32,18 @@ var podHolders = []string{"assent-evictions", "assent-guarded-evictions", "assen
 
 // Placeholders, which markSwitches writes into objects, and switchTemplates replaces in their text.
 const (
-	someActions      = "helm-validation-actions"
-	someSelector     = "helm-selector"
-	optionalSelector = "helm-optional-selector"
+	optionalMatch     = "helm-optional-match"
+	optionalExclusion = "helm-optional-exclusion"
+	someSelector      = "helm-selector"
+	optionalSelector  = "helm-optional-selector"
 )
 
+// excludeAll makes a binding match no request, as config/components/suspended does.
+const excludeAll = `excludeResourceRules: [{apiGroups: ["*"], apiVersions: ["*"], operations: ["*"], resources: ["*/*"]}]`
+
 var switchTemplates = strings.NewReplacer(
-	someActions, `[{{ if .Values.suspended }}Audit{{ else }}Deny{{ end }}]`,
+	"matchResources: "+optionalMatch, `{{ if .Values.suspended }}matchResources: { `+excludeAll+` }{{ end }}`,
+	"excludeResourceRules: "+optionalExclusion, `{{ if .Values.suspended }}`+excludeAll+`{{ end }}`,
 	someSelector, `{{ include "assent.namespaceSelector" . }}`,
 	"namespaceSelector: "+optionalSelector, `{{ if .Values.excludeNamespaces }}namespaceSelector: {{ include "assent.namespaceSelector" . }}{{ end }}`,
 	"expression: '''Refuse'''\n", `expression: {{ (.Values.eviction).unanswered | default "Refuse" | squote | toJson }}`+"\n",
@@ -53,7 +58,7 @@ func markSwitches(objects []*object) error {
 	for _, o := range objects {
 		switch {
 		case isSuspendable(o):
-			failed = append(failed, unstructured.SetNestedField(o.Object, someActions, "spec", "validationActions"))
+			failed = append(failed, markExclusion(o))
 		case o.GetKind() == "ValidatingAdmissionPolicy" && slices.Contains(podHolders, o.GetName()):
 			constraints, _, err := unstructured.NestedFieldNoCopy(o.Object, "spec", "matchConstraints")
 			failed = append(failed, err, markSelector(constraints))
@@ -64,6 +69,17 @@ func markSwitches(objects []*object) error {
 		}
 	}
 	return errors.Join(failed...)
+}
+
+func markExclusion(binding *object) error {
+	_, hasMatch, err := unstructured.NestedFieldNoCopy(binding.Object, "spec", "matchResources")
+	if err != nil {
+		return err
+	}
+	if hasMatch {
+		return unstructured.SetNestedField(binding.Object, optionalExclusion, "spec", "matchResources", "excludeResourceRules")
+	}
+	return unstructured.SetNestedField(binding.Object, optionalMatch, "spec", "matchResources")
 }
 
 func markSelector(parent any) error {

@@ -112,6 +112,14 @@ func AnswersSuspensionProbe(b *admissionregistrationv1.ValidatingAdmissionPolicy
 	return strings.Contains(b.Spec.PolicyName, "assent-suspension")
 }
 
+// SuspendedByManifests reports whether the binding matches no request, as after config/components/suspended or the Helm value suspended.
+func SuspendedByManifests(b *admissionregistrationv1.ValidatingAdmissionPolicyBinding) bool {
+	excludesAll := func(rule admissionregistrationv1.NamedRuleWithOperations) bool {
+		return slices.Contains(rule.Resources, "*/*")
+	}
+	return b.Spec.MatchResources != nil && slices.ContainsFunc(b.Spec.MatchResources.ExcludeResourceRules, excludesAll)
+}
+
 // ReadSuspension counts Assent as suspended if any of those bindings denies nothing. So the operator stops with the first patch of a
 // suspension, and goes on after the last patch of its end. It also stops when an uninstall has deleted them.
 func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, error) {
@@ -128,7 +136,7 @@ func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, erro
 	var versions []string
 	for i := range bindings {
 		b := &bindings[i]
-		state.Suspended = state.Suspended || !slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Deny)
+		state.Suspended = state.Suspended || SuspendedByManifests(b) || !slices.Contains(b.Spec.ValidationActions, admissionregistrationv1.Deny)
 		if AnswersSuspensionProbe(b) {
 			state.Installation = workload.Installation{Binding: b.Name, UID: b.UID}
 		}

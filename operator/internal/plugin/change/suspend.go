@@ -1,7 +1,9 @@
 package change
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -77,6 +79,9 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 		return fmt.Errorf("no ValidatingAdmissionPolicyBinding has the label %s: Assent is not installed, or its admission policies are of an earlier release; "+
 			"check --context, or apply config/all", v1alpha1.LabelSuspendable)
 	}
+	if action == admissionregistrationv1.Deny && kube.SuspendedByManifests(&bindings[0]) {
+		return errors.New("the suspension is in Assent's manifests; set the Helm value suspended to false, or remove config/components/suspended from your overlay")
+	}
 	// The binding that answers the probe goes last, so the probe speaks for all.
 	for _, last := range []bool{false, true} {
 		for i := range bindings {
@@ -125,7 +130,7 @@ func (e Editor) releasePods(ctx context.Context, set *look.Set) (needs []string,
 			continue
 		}
 		if asked != "" {
-			needs = append(needs, fmt.Sprintf("a preparation of %s is called off, so check that member: %.300s", pod.Name, asked))
+			needs = append(needs, fmt.Sprintf("a preparation of %s is called off, so check that member: %.300s", pod.Name, describeNeeds(asked)))
 		}
 		failed := e.patch(ctx, pod, annotations(object{v1alpha1.AnnotationNeeds: nil, v1alpha1.AnnotationAbandoned: e.Now.UTC().Format(time.RFC3339Nano)}))
 		woken = woken || failed == nil
@@ -134,6 +139,19 @@ func (e Editor) releasePods(ctx context.Context, set *look.Set) (needs []string,
 		}
 	}
 	return needs, err
+}
+
+// describeNeeds returns the actions in a Pod's annotation of needs, or the annotation itself if it has none.
+func describeNeeds(annotation string) string {
+	var needs []struct{ Action string }
+	if json.Unmarshal([]byte(annotation), &needs) != nil {
+		return annotation
+	}
+	var actions []string
+	for _, need := range needs {
+		actions = append(actions, need.Action)
+	}
+	return cmp.Or(strings.Join(actions, ", "), annotation)
 }
 
 // deletePDB deletes the PDB that the operator has created for a stand-in. The operator creates it again after the suspension.

@@ -246,6 +246,7 @@ func (r *Reporter) whyUnguarded(ctx context.Context, a *Why, name string) (bool,
 		if _, labeled := unguarded[i].Labels[v1alpha1.LabelPolicy]; !labeled {
 			reason.Message = "a Policy selects it, and the operator has created no stand-in"
 		}
+		reason.Message += "; it may be down, or the installation may exclude this namespace"
 		if len(events.Items) > 0 {
 			reason.Message = slices.MaxFunc(events.Items, func(a, b corev1.Event) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) }).Message
 		}
