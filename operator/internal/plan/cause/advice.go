@@ -86,7 +86,7 @@ var byDataRisk = map[string]advice{
 // byCode has the system's reason codes. A policy may use the same ones, and gets none of this advice.
 var byCode = map[string]advice{
 	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", down: true, stuck: true, ways: []way{outOfService, rebuildOffDeadNode}, details: []way{describeNode}, repairOnly: true, ask: platformRunsNodes},
-	CodeNodeClosed:      {endsWhen: "its node is open again", down: true, ways: []way{openNode}, repairOnly: true, ask: platformRunsNodes},
+	CodeNodeClosed:      {endsWhen: "its node is open again", down: true, ways: []way{openNode, rebuildOffRetiredNode, consentOnRetiredNode}, repairOnly: true, ask: platformRunsNodes},
 	CodeUnschedulable:   {endsWhen: "a node has room for the Pod", down: true, stuck: true, ways: []way{reopenLast, editSet, takeBack}, details: []way{describePod}, ask: platformRunsNodes},
 	CodeImage:           {endsWhen: "the image can be pulled", down: true, stuck: true, ways: []way{setImage, takeBack}, details: []way{describePod}},
 	CodeCrashes:         {endsWhen: "the container stays up", down: true, stuck: true, ways: []way{editSet, rebuildCorruptMember, takeBack}, details: []way{podLog}},

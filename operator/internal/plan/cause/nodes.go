@@ -16,6 +16,8 @@ type Node struct {
 	Dead, Cordoned, Annotated bool
 	// Lost: it is deleted, or declared out of service.
 	Lost bool
+	// Retired: its mark is permanent, or an autoscaler is removing it.
+	Retired bool
 	// Timed: it has a deadline, which would count for its next mark too.
 	Timed  bool
 	Taints []corev1.Taint
@@ -28,7 +30,9 @@ func NodeOf(n *corev1.Node) Node {
 	})
 	_, annotated := n.Annotations[v1alpha1.AnnotationMaintenance]
 	_, timed := n.Annotations[v1alpha1.AnnotationMaintenanceDeadline]
-	return Node{Dead: dead, Lost: maintenance.Lost(n), Cordoned: n.Spec.Unschedulable, Annotated: annotated, Timed: timed, Taints: n.Spec.Taints}
+	autoscalers, _ := maintenance.ParseDrainers(nil) //nolint:errcheck // only the presets are parsed
+	retired := autoscalers.GoesForGood(n)
+	return Node{Dead: dead, Retired: retired, Lost: maintenance.Lost(n), Cordoned: n.Spec.Unschedulable, Annotated: annotated, Timed: timed, Taints: n.Spec.Taints}
 }
 
 // NodesOf names the nodes that pods are to leave, and those that the unavailable pods are on, or were on last.

@@ -31,9 +31,14 @@ func (s situation) canRebuild() bool {
 	return rebuild.Refusal(s.Set) == "" && hasOthers && statefulpod.ActiveRebuild(s.statefulPod(s.pod)) == nil
 }
 
+// anotherMemberIsDown reports whether a rebuild of the pod would only wait. Two members that are down would wait for each other.
+func (s situation) anotherMemberIsDown() bool {
+	return slices.ContainsFunc(s.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name != s.pod && !p.Status.Available })
+}
+
 // offerRebuild returns the command rebuild. The condition begins its sentence.
 func offerRebuild(s situation, condition string) Way {
-	if !s.canRebuild() {
+	if !s.canRebuild() || s.anotherMemberIsDown() {
 		return Way{}
 	}
 	does := condition + "rebuild " + s.pod + " from the others; its old PVs stay until it has caught up"
@@ -51,7 +56,7 @@ func rebuildLostMember(s situation) Way {
 
 // prefersRebuild reports whether the command rebuild comes before deleting the PVCs by hand. The policy default refuses it.
 func (s situation) prefersRebuild() bool {
-	return s.canRebuild() && (s.Set.Spec.Policy != "default" || s.ownPolicy())
+	return s.canRebuild() && !s.anotherMemberIsDown() && (s.Set.Spec.Policy != "default" || s.ownPolicy())
 }
 
 // rebuildCorruptMember is for a member of which only a person can tell whether its disk is the cause. A step of its own explains more.
@@ -79,6 +84,22 @@ func consentToRebuild(s situation) Way {
 	const does = "for later: consent to a rebuild whenever a node is retired with a local disk"
 	w := s.edit(does, "annotate", "--overwrite", s.workload(), guard.Option("disruption.lostDisk")+"="+string(v1alpha1.LostDiskRebuild))
 	return w.risks("the operator then deletes such PVCs by itself")
+}
+
+// rebuildOffRetiredNode is for a member that has left its local disk on a node that goes for good.
+func rebuildOffRetiredNode(s situation) Way {
+	if !s.itsNode().Retired || s.down == nil || !maintenance.CannotSwap(s.down) {
+		return Way{}
+	}
+	return offerRebuild(s, "if the node goes for good, ")
+}
+
+// consentOnRetiredNode names the consent before the node is gone.
+func consentOnRetiredNode(s situation) Way {
+	if !s.itsNode().Retired {
+		return Way{}
+	}
+	return consentToRebuild(s)
 }
 
 // cancelRebuild is the way back of the rebuild that the situation waits for. That may be of another set of the application.

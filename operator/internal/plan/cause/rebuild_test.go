@@ -77,3 +77,26 @@ func TestAStepThatWaitsForARebuildOffersItsWayBack(t *testing.T) {
 	step.Reasons[0].Author, step.Reasons[0].Subject = v1alpha1.AuthorOperator, "db-2"
 	require.Contains(t, firstForEditor(New(*in).Root("db-0", step)).Command, "--pod db-2 --cancel")
 }
+
+func TestRebuildIsNotOfferedWhileAnotherMemberIsDown(t *testing.T) {
+	in := rollout().with(labeled, withPVC, down(""), onLocalDisk, nodeLost)
+	in.StatefulPods[0].Status.Available = false
+	commands := commandsOf(New(*in).Own("db-2", Step{}))
+	require.NotContains(t, commands, rebuildCommand)
+	require.Contains(t, commands[0], "delete pvc")
+}
+
+func TestRetiredNodeNamesTheConsent(t *testing.T) {
+	for _, retired := range []bool{true, false} {
+		in := rollout().with(labeled, withPVC, down(""), onLocalDisk)
+		in.Pods[0].Spec.NodeName = ""
+		in.StatefulPods[2].Status.NodeBound = true
+		in.Nodes = map[string]Node{"n2": {Cordoned: true, Retired: retired}}
+		in.StatefulPods[2].Spec.Claims, in.StatefulPods[2].Spec.Set, in.StatefulPods[2].Spec.Index = in.Set.Spec.VolumeClaimTemplates, "db", 2
+		c := New(*in).Own("db-2", Step{})
+		require.Equal(t, CodeNodeClosed, c.Code)
+		commands := strings.Join(commandsOf(c), "\n")
+		require.Equal(t, retired, strings.Contains(commands, "lostDisk=Rebuild"), commands)
+		require.Equal(t, retired, strings.Contains(commands, rebuildCommand), commands)
+	}
+}

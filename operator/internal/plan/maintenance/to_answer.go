@@ -83,7 +83,9 @@ func (h *NodeView) marked(mark *Mark) Answer {
 	a := Answer{State: Waiting, Pods: len(left)}
 	denied, others := h.reasons(left)
 	cannotLeave, notClosed := h.guarded(mark)
-	denied, others = cmp.Or(denied, cannotLeave), cmp.Or(others, h.keptForRebuild(), notClosed)
+	canceled, rebuilding := h.keptForRebuild()
+	denied = cmp.Or(denied, cannotLeave, canceled)
+	others = cmp.Or(others, rebuilding, notClosed)
 	switch {
 	case mark.Mode == "":
 		a.State, a.Reason = Denied, reason(question.CodeMaintenanceInvalid, mark.Problem)
@@ -195,26 +197,6 @@ func (h *NodeView) left(permanent bool) map[string]bool {
 		left[h.Rebuilding[i].Namespace+"/"+h.Rebuilding[i].Name] = true
 	}
 	return left
-}
-
-// RebuildNode returns the node that has the old volumes of an active rebuild, if it goes for good. It is empty otherwise.
-func RebuildNode(s *v1alpha1.StatefulPod) string {
-	if r := statefulpod.ActiveRebuild(s); r != nil {
-		return r.Node
-	}
-	return ""
-}
-
-// keptForRebuild says why the node has to stay although a pod has left it. It is empty if no rebuild needs its disks.
-func (h *NodeView) keptForRebuild() string {
-	pods := map[string]bool{}
-	for i := range h.Rebuilding {
-		pods[h.Rebuilding[i].Namespace+"/"+h.Rebuilding[i].Name] = true
-	}
-	if len(pods) == 0 {
-		return ""
-	}
-	return reason(question.CodeMaintenanceUnderway, first(pods)+": it is being rebuilt, and its old disk is needed until it has caught up")
 }
 
 // part is one pod's part of an Operation that is about the node and has not ended.

@@ -7,6 +7,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/approval"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/question"
 	"assent.dev/assent/operator/internal/plan/rebuild"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
@@ -128,8 +129,9 @@ func (snap *snapshot) followRequest(s *v1alpha1.StatefulPod) *change {
 	case active != nil:
 		return nil
 	}
+	keptNode := maintenance.RebuildNode(s) // a node that stays for the last way back is needed for the next one too
 	return &change{"a rebuild is requested", func(s *v1alpha1.StatefulPodSpec) {
-		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.ClaimUIDs, Canceled: request.Cancel}
+		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.ClaimUIDs, Node: keptNode, Canceled: request.Cancel}
 	}}
 }
 

@@ -176,7 +176,7 @@ func (snap *snapshot) holdsRelease(i *instance) v1alpha1.Reason {
 	case s.Spec.Rebuild.Canceled:
 		return rebuildWaits("the rebuild is canceled, and %s gets its old volumes back", s.Name)
 	case status.Phase == v1alpha1.RebuildReplacing:
-		return rebuildWaits("the old PVCs of %s go once its old Pod has; if its node is dead, delete the Node or declare it out of service", s.Name)
+		return rebuildWaits("Kubernetes is replacing the Pod and the PVCs of %s; if that does not end since its node is dead, delete the Node or declare it out of service", s.Name)
 	case pod == nil || string(pod.UID) != status.PodUID || !snap.up(s):
 		unavailable := statefulpod.AvailabilityOf(s, pod, snap.in.Now).Message
 		return rebuildWaits("%s has not started on its new volumes: %s", s.Name, cmp.Or(unavailable, "its Pod is about to be recorded"))

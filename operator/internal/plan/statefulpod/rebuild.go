@@ -161,7 +161,8 @@ func (r *rebuilder) noteOldVolumes() {
 		isRequested := len(r.spec.ClaimUIDs) == 0 || slices.Contains(r.spec.ClaimUIDs, string(claim.UID))
 		switch {
 		case !isRequested:
-			r.giveUp("PVC %s was created after the request, so nothing is deleted; ask again if that PVC is to go too", claim.Name)
+			r.giveUp("PVC %s was created after the request, so nothing is deleted now; ask again only if that PVC is to go too. "+
+				"A PV that an earlier rebuild has kept has the annotation %s", claim.Name, v1alpha1.AnnotationRetainedFor)
 			return
 		case claim.DeletionTimestamp != nil:
 			r.giveUp("PVC %s is being deleted already; delete pod %s, and it starts with a new one", claim.Name, r.StatefulPod.Name)

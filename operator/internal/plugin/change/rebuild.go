@@ -11,9 +11,11 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -29,6 +31,9 @@ const (
 	// operatorPatience is how long the operator has for what needs no approval.
 	operatorPatience = 30 * time.Second
 )
+
+// requestRetries outlast the operator's writes of the set's status.
+var requestRetries = wait.Backoff{Steps: 20, Duration: 20 * time.Millisecond, Factor: 1.2, Jitter: 1}
 
 // Rebuilder gives members of a guarded StatefulSet empty volumes. It only writes requests, and the operator does the work.
 type Rebuilder struct {
@@ -53,31 +58,76 @@ type followed struct {
 	last rebuild.Progress
 	// refusal is why the command has withdrawn it.
 	refusal string
+	// started is true once its PVCs may be deleted.
+	started bool
 	ended   bool
 }
 
 // Run requests the rebuilds or their way back, and follows them.
 func (r Rebuilder) Run(ctx context.Context) error {
-	set, err := r.readSettledSet(ctx)
-	if err != nil {
+	var rebuilds []*followed
+	var said strings.Builder
+	err := retry.RetryOnConflict(requestRetries, func() (err error) {
+		said.Reset()
+		attempt := r
+		attempt.Out = &said
+		rebuilds, err = attempt.request(ctx)
 		return err
-	}
-	rebuilds, err := r.chooseRebuilds(ctx, set)
+	})
 	if err != nil {
 		return err
 	}
 	if len(rebuilds) == 0 {
-		r.say("%s has nothing to do", set.Name)
+		r.say("%s has nothing to do", r.Set.Name)
 		return nil
 	}
-	if err := r.writeRequests(ctx, set, rebuilds...); err != nil {
-		return err
+	for line := range strings.Lines(said.String()) {
+		r.say("%s", strings.TrimSuffix(line, "\n"))
 	}
 	if r.DryRun {
 		r.say("Dry run, nothing is changed. The policy was not asked")
 		return nil
 	}
 	return r.follow(ctx, rebuilds)
+}
+
+// request chooses the rebuilds and writes their requests. It returns a conflict if the stand-in has changed meanwhile. So a second
+// command follows the first one's rebuild, and does not replace it.
+func (r Rebuilder) request(ctx context.Context) ([]*followed, error) {
+	set, err := r.readSettledSet(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rebuilds, err := r.chooseRebuilds(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+	isNew := func(f *followed) bool { return f.request != nil && !f.request.Cancel }
+	if slices.ContainsFunc(rebuilds, isNew) {
+		if err := r.requireStorageClasses(ctx, set); err != nil {
+			return nil, err
+		}
+	}
+	return rebuilds, r.writeRequests(ctx, set, rebuilds...)
+}
+
+// requireStorageClasses returns an error if a template names a class that nothing provides, so that a typo stops no member.
+// PVs that people create need no StorageClass. An account that may not read both kinds learns nothing, and goes on.
+func (r Rebuilder) requireStorageClasses(ctx context.Context, set *look.Set) error {
+	for i := range set.Spec.VolumeClaimTemplates {
+		template := &set.Spec.VolumeClaimTemplates[i]
+		class := ptr.Deref(template.Spec.StorageClassName, "")
+		if class == "" || !apierrors.IsNotFound(r.Client.Get(ctx, client.ObjectKey{Name: class}, &storagev1.StorageClass{})) {
+			continue
+		}
+		volumes := &corev1.PersistentVolumeList{}
+		hasClass := func(v corev1.PersistentVolume) bool { return v.Spec.StorageClassName == class }
+		if r.Client.List(ctx, volumes) == nil && !slices.ContainsFunc(volumes.Items, hasClass) {
+			return fmt.Errorf("volumeClaimTemplate %s names the storage class %.80q, but no StorageClass and no PV has that name, so nothing is requested; "+
+				"see: kubectl get storageclasses", template.Name, class)
+		}
+	}
+	return nil
 }
 
 func (r Rebuilder) say(format string, args ...any) {
@@ -264,7 +314,8 @@ func (r Rebuilder) writeRequests(ctx context.Context, set *look.Set, rebuilds ..
 	if len(values) == 0 {
 		return nil
 	}
-	if err := r.patch(ctx, set.DeepCopy(), annotations(values)); err != nil {
+	unlessChanged := object{"metadata": object{"annotations": values, "resourceVersion": set.ResourceVersion}}
+	if err := r.patch(ctx, set.DeepCopy(), unlessChanged); err != nil {
 		return fmt.Errorf("writing the request to LiStatefulSet %s: %w", set.Name, err)
 	}
 	return nil

@@ -36,21 +36,40 @@ func (r Rebuilder) follow(ctx context.Context, rebuilds []*followed) error {
 		switch {
 		case errors.Is(err, look.ErrNoSet), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err):
 			return false, err
+		case apierrors.IsConflict(err): // the next poll withdraws the refused rebuild
 		case err != nil && ctx.Err() == nil && err.Error() != lastTrouble: // copying takes hours, and an API server may restart meanwhile
 			lastTrouble = err.Error()
 			r.say("trying again: %v", err)
 		}
 		return !slices.ContainsFunc(rebuilds, r.isAwaited), nil
 	})
-	switch open := slices.IndexFunc(rebuilds, func(f *followed) bool { return !f.ended }); {
+	open := firstOpen(rebuilds)
+	switch {
 	case err != nil && !wait.Interrupted(err):
 		failures = append(failures, err)
-	case open >= 0 && r.Wait:
-		failures = append(failures, errors.New(r.goesOn(rebuilds[open])))
-	case open >= 0:
-		r.say("%s", r.goesOn(rebuilds[open]))
+	case open == nil:
+	case open.refusal != "":
+		failures = append(failures, notRebuilt(open))
+	case r.Wait:
+		failures = append(failures, errors.New(r.goesOn(open)))
+	default:
+		r.say("%s", r.goesOn(open))
 	}
 	return errors.Join(failures...)
+}
+
+// firstOpen returns the rebuild to report when the command stops waiting, or nil. One that has started comes before those that wait.
+func firstOpen(rebuilds []*followed) (first *followed) {
+	for _, f := range rebuilds {
+		if !f.ended && (first == nil || f.started) {
+			first = f
+		}
+	}
+	return first
+}
+
+func notRebuilt(f *followed) error {
+	return fmt.Errorf("%s is not rebuilt, and keeps its volumes: %s", f.pod, f.refusal)
 }
 
 func (r Rebuilder) isAwaited(f *followed) bool {
@@ -62,7 +81,11 @@ func (r Rebuilder) goesOn(f *followed) string {
 	if r.Cancel {
 		return fmt.Sprintf("%s does not have its old volumes yet, and the operator goes on. To see why: %s", f.pod, why)
 	}
-	return fmt.Sprintf("%s is not rebuilt yet, and the operator goes on. To see why: %s\nThe way back: %s", f.pod, why, r.cancelCommand(f.pod))
+	wayBack := r.cancelCommand(f.pod)
+	if r.Pod == "" {
+		wayBack = r.Shell.Kubectl(r.Set.Namespace, "assent", "rebuild", r.Set.Name, "--all", "--cancel")
+	}
+	return fmt.Sprintf("%s is not rebuilt yet, and the operator goes on. To see why: %s\nThe way back: %s", f.pod, why, wayBack)
 }
 
 // lookAtRebuilds says what is new, and withdraws what is refused. It returns the failures of the rebuilds that have just ended.
@@ -79,6 +102,7 @@ func (r Rebuilder) lookAtRebuilds(ctx context.Context, rebuilds []*followed) (fa
 	}
 	for _, f := range rebuilds {
 		s := statefulPodOf(set, f.pod)
+		f.started = hasStartedRebuild(s)
 		progress := rebuild.ProgressOf(f.id, set.LiStatefulSet, s, steps[f.pod])
 		switch {
 		case f.ended:
@@ -155,7 +179,7 @@ func (r Rebuilder) conclude(f *followed, s *v1alpha1.StatefulPod, progress rebui
 	}
 	switch {
 	case progress.State == rebuild.Canceled && f.refusal != "":
-		return fmt.Errorf("%s is not rebuilt, and keeps its volumes: %s", f.pod, f.refusal)
+		return notRebuilt(f)
 	case progress.State == rebuild.Canceled && r.Cancel:
 		r.say("%s: its rebuild is canceled, and it has the volumes that it had before", f.pod)
 	case progress.State == rebuild.Completed && r.Cancel:

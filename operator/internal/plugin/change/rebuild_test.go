@@ -5,9 +5,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/rebuild"
 	"assent.dev/assent/operator/internal/plugin/look"
 )
 
@@ -44,4 +51,34 @@ func TestCancelRebuild(t *testing.T) {
 			require.Equal(t, c.canceled, canceled)
 		})
 	}
+}
+
+func TestWayBackOfAllNamesThePodThatIsDown(t *testing.T) {
+	open := firstOpen([]*followed{{pod: "db-0"}, {pod: "db-1", ended: true}, {pod: "db-2", started: true}})
+	said := Rebuilder{Set: client.ObjectKey{Name: "db"}}.goesOn(open)
+	require.Contains(t, said, "db-2 is not rebuilt yet")
+	require.Contains(t, said, "rebuild db --all --cancel")
+}
+
+func TestStorageClassOfARebuild(t *testing.T) {
+	set := setWithRebuilds(false)
+	set.Spec.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data", Spec: corev1.PersistentVolumeClaimSpec{StorageClassName: new("fast")}}}
+	checkWith := func(o client.Object) error {
+		r := Rebuilder{Editor: Editor{Client: fake.NewClientBuilder().WithObjects(o).Build()}}
+		return r.requireStorageClasses(t.Context(), set)
+	}
+	require.NoError(t, checkWith(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "fast"}}))
+	require.NoError(t, checkWith(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv"}, Spec: corev1.PersistentVolumeSpec{StorageClassName: "fast"}}))
+	require.ErrorContains(t, checkWith(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "slow"}}), `names the storage class "fast"`)
+}
+
+func TestASecondRequestDoesNotReplaceTheFirst(t *testing.T) {
+	scheme := runtime.NewScheme()
+	require.NoError(t, v1alpha1.AddToScheme(scheme))
+	set := setWithRebuilds(false)
+	r := Rebuilder{Editor: Editor{Client: fake.NewClientBuilder().WithScheme(scheme).Build()}}
+	require.NoError(t, r.Client.Create(t.Context(), set.LiStatefulSet))
+	require.NoError(t, r.writeRequests(t.Context(), set, &followed{pod: "db-2", request: &rebuild.Request{ID: "a"}}))
+	err := r.writeRequests(t.Context(), set, &followed{pod: "db-2", request: &rebuild.Request{ID: "b"}})
+	require.True(t, apierrors.IsConflict(err), "%v", err)
 }

@@ -30,6 +30,10 @@ func (s *survey) stallsOn(node string, stranded []*resident) (findings []finding
 	limits := map[string]limit{}
 	pods := map[string][]*resident{}
 	for _, r := range stranded {
+		if r.rebuilds && !s.getsNewNodes(node) {
+			findings = append(findings, blocking(
+				"Node %s is replaced only after pod %s is rebuilt, and no other node can take that pod (%s). Add a node first.", node, nameOf(r), r.lack))
+		}
 		for name, l := range s.limitsOf(r) {
 			limits[name] = l
 			pods[name] = append(pods[name], r)
@@ -47,6 +51,11 @@ func (s *survey) stallsOn(node string, stranded []*resident) (findings []finding
 	return findings
 }
 
+// getsNewNodes reports whether an autoscaler may add a node for the pods of this one.
+func (s *survey) getsNewNodes(node string) bool {
+	return s.hasClusterAutoscaler || metav1.HasLabel(s.byName[node].ObjectMeta, karpenterNodePool)
+}
+
 func (s *survey) stallOf(node string, l limit, pods []*resident) (f finding, stalls bool) {
 	var pinned, unplaced []*resident
 	for _, r := range pods {
@@ -62,7 +71,7 @@ func (s *survey) stallOf(node string, l limit, pods []*resident) (f finding, sta
 		return blocking("Node %s never becomes empty, because volumes keep %s there, and %s. Relax the PDB for the upgrade.",
 			node, listPods(pinned), l.rule), unguarded
 	}
-	if s.hasClusterAutoscaler || metav1.HasLabel(s.byName[node].ObjectMeta, karpenterNodePool) {
+	if s.getsNewNodes(node) {
 		return note("Node %s waits until the autoscaler adds a node for %s. Check that the autoscaler is below its maximum.", node, listPods(unplaced)), true
 	}
 	return blocking("Node %s never becomes empty, because no other node can take %s (%s), and %s. Add a node, or make room on another.",

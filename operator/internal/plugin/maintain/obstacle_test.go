@@ -307,9 +307,7 @@ func TestLostDisks(t *testing.T) {
 		"a guarded pod on its zone's only node": {true, guarded(corev1.LabelTopologyZone), "no other node can use its volumes"},
 		"a guarded pod with consent": {true, func(c *surveyed) {
 			guarded(corev1.LabelHostname)(c)
-			c.Sets[0].Spec.Disruption = &v1alpha1.Disruption{LostDisk: v1alpha1.LostDiskRebuild}
-			c.Sets[0].Spec.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
-			c.StatefulPods[0].Spec.Claims, c.StatefulPods[0].Status.NodeLocal = c.Sets[0].Spec.VolumeClaimTemplates, true
+			c.consentToRebuild()
 		}, "note: Pod shop/db-0 is rebuilt on another node"},
 		"no pod": {true, func(c *surveyed) {
 			c.addVolumes(c.addPods("web", 1, "a1"), corev1.LabelHostname)
@@ -323,6 +321,15 @@ func TestLostDisks(t *testing.T) {
 			requireFinding(t, c.want, cluster.survey(t).lostDisksOn("a1"))
 		})
 	}
+	t.Run("a rebuild needs another node", func(t *testing.T) {
+		for nodes, want := range map[string]string{"a1": "replaced only after pod shop/db-0 is rebuilt", "a1 a2": ""} {
+			cluster := surveyedNodes(nodes)
+			cluster.replaces = true
+			guarded(corev1.LabelHostname)(cluster)
+			cluster.consentToRebuild()
+			requireFinding(t, want, cluster.survey(t).roomFindings([]string{"a1"}))
+		}
+	})
 	t.Run("the run leaves the node out", func(t *testing.T) {
 		cluster := surveyedNodes("a1 a2")
 		cluster.replaces = true
@@ -421,4 +428,11 @@ func TestObstaclesReuseOnlyARecentAllClear(t *testing.T) {
 	require.NotEmpty(t, obstacles())
 	require.NoError(t, u.Client.Delete(t.Context(), pod))
 	require.Empty(t, obstacles())
+}
+
+// consentToRebuild is for the first set, whose first pod has a local disk.
+func (c *surveyed) consentToRebuild() {
+	c.Sets[0].Spec.Disruption = &v1alpha1.Disruption{LostDisk: v1alpha1.LostDiskRebuild}
+	c.Sets[0].Spec.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
+	c.StatefulPods[0].Spec.Claims, c.StatefulPods[0].Status.NodeLocal = c.Sets[0].Spec.VolumeClaimTemplates, true
 }

@@ -1,0 +1,44 @@
+package maintenance
+
+import (
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/question"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
+)
+
+// RebuildNode returns the node that goes for good, and whose disks the pod's rebuild needs. It is empty if there is none.
+// A rebuild needs them while it is active. After the way back, the pod needs them, and the node stays until the pod is available.
+func RebuildNode(s *v1alpha1.StatefulPod) string {
+	if statefulpod.ActiveRebuild(s) != nil || awaitsOldDisk(s) {
+		return s.Spec.Rebuild.Node
+	}
+	return ""
+}
+
+// awaitsOldDisk reports whether a canceled rebuild has stopped the pod, which has not been available since.
+func awaitsOldDisk(s *v1alpha1.StatefulPod) bool {
+	isCanceled := statefulpod.RebuildPhase(s) == v1alpha1.RebuildCanceled
+	return isCanceled && statefulpod.HasRebuildGrant(s) && s.Spec.Grant.Rebuild == s.Spec.Rebuild.ID
+}
+
+// keptForRebuild returns why the node has to stay although a pod has left it: for a canceled rebuild, and for an active one.
+// Each is empty if there is no such rebuild.
+func (h *NodeView) keptForRebuild() (canceled, active string) {
+	waiting, rebuilding := map[string]bool{}, map[string]bool{}
+	for i := range h.Rebuilding {
+		s := &h.Rebuilding[i]
+		if awaitsOldDisk(s) {
+			waiting[s.Namespace+"/"+s.Name] = true
+		} else {
+			rebuilding[s.Namespace+"/"+s.Name] = true
+		}
+	}
+	if len(waiting) > 0 {
+		canceled = reason(question.CodeMaintenanceInvalid, first(waiting)+": its rebuild is canceled, so its data is on this node; "+
+			"remove the mark and open the node, or run kubectl assent rebuild for the pod")
+	}
+	if len(rebuilding) > 0 {
+		active = reason(question.CodeMaintenanceUnderway, first(rebuilding)+": it is being rebuilt, and its old disk is needed until it has caught up")
+	}
+	return canceled, active
+}
