@@ -155,6 +155,13 @@ func (n *nodes) scatter(pod *corev1.Pod, fitting []*corev1.Node) string {
 			fitting = slices.DeleteFunc(fitting, func(m *corev1.Node) bool { return m.Name == p.Spec.NodeName })
 		}
 	}
+	isFirst := func(m *corev1.Node) bool { return m.Name == "n1" }
+	if slices.Contains(n.w.firstNodePods, pod.Name) && slices.ContainsFunc(fitting, isFirst) {
+		return "n1"
+	}
+	if len(n.w.firstNodePods) > 0 {
+		fitting = slices.DeleteFunc(fitting, isFirst)
+	}
 	if len(fitting) == 0 {
 		return ""
 	}

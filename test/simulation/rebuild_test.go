@@ -65,6 +65,24 @@ func TestRetiredNodeIsClearOnceItsMemberHasCaughtUp(t *testing.T) {
 	w.requireRebuilt("db-1")
 }
 
+func TestRetiredNodeIsNeverClearAfterTheWayBack(t *testing.T) {
+	ctx, w := t.Context(), beginRebuild(t, 3, rejoining)
+	w.consent()
+	w.storage.stuck = true
+	node := w.retire("db-1")
+	w.awaitPhase("db-1", v1alpha1.RebuildCatchingUp)
+	w.cancel("db-1")
+	w.during(ctx, t, 10*time.Minute, func() { require.NotEqual(t, "Clear", w.answer(node)) })
+	require.Equal(t, v1alpha1.RebuildCanceled, w.status("db-1").Phase)
+	require.Equal(t, "Denied", w.answer(node))
+
+	w.request("db-1")
+	w.during(ctx, t, time.Minute, func() { require.NotEqual(t, "Clear", w.answer(node)) })
+	w.storage.stuck = false
+	w.await("a clear node", func() bool { return w.answer(node) == "Clear" })
+	require.Equal(t, v1alpha1.RebuildCompleted, w.status("db-1").Phase)
+}
+
 func TestAllNodesOfASetAreReplaced(t *testing.T) {
 	w := beginRebuild(t, 4, rejoining)
 	w.consent()

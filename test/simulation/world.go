@@ -94,6 +94,8 @@ type World struct {
 	zonalDisks bool
 	// scatter is 0, or decides which node the scheduler prefers for each pod.
 	scatter uint64
+	// firstNodePods, if there are any, are the only pods that scatter puts on n1.
+	firstNodePods []string
 	// drainers are the operator's --drainer.
 	drainers []string
 	// events gets the Events of each operator that starts from now on; nil drops them.

@@ -15,10 +15,13 @@ func RebuildNode(s *v1alpha1.StatefulPod) string {
 	return ""
 }
 
-// awaitsOldDisk reports whether a canceled rebuild has stopped the pod, which has not been available since.
+// awaitsOldDisk reports whether the pod is down after the way back. A later grant has been approved with that disk in mind, and ends this.
 func awaitsOldDisk(s *v1alpha1.StatefulPod) bool {
-	isCanceled := statefulpod.RebuildPhase(s) == v1alpha1.RebuildCanceled
-	return isCanceled && statefulpod.HasRebuildGrant(s) && s.Spec.Grant.Rebuild == s.Spec.Rebuild.ID
+	if statefulpod.RebuildPhase(s) != v1alpha1.RebuildCanceled || statefulpod.RebuildStatus(s).Problem != "" {
+		return false
+	}
+	stoppedByRebuild := s.Spec.Grant != nil && s.Spec.Grant.Rebuild == s.Spec.Rebuild.ID
+	return stoppedByRebuild && !s.Status.Available
 }
 
 // keptForRebuild returns why the node has to stay although a pod has left it: for a canceled rebuild, and for an active one.

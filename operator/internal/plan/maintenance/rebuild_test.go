@@ -23,6 +23,10 @@ func TestNodeStaysAfterTheWayBack(t *testing.T) {
 	require.Equal(t, Denied, answer.State)
 	require.Contains(t, answer.Reason, "ns/db-0: its rebuild is canceled, so its data is on this node")
 
-	s.Status.Finished = "d1"
-	require.Empty(t, RebuildNode(&s), "the pod has been available again")
+	s.Status.Available = true
+	require.Empty(t, RebuildNode(&s), "the pod is back")
+
+	s.Status.Available = false
+	s.Spec.Grant = &v1alpha1.Grant{Decision: "d2"}
+	require.Empty(t, RebuildNode(&s), "a later drain was approved")
 }
