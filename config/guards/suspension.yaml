@@ -1,10 +1,11 @@
 # The bindings with the label assent.dev/suspendable hold pods for the operator. See docs/switch-off.md.
 #
 # A suspension patches their validationActions from Deny to Audit. Warn would not do: applying the manifests adds Deny again, and
-# the API server refuses a binding with both Deny and Warn.
+# the API server refuses a binding with both Deny and Warn. Manifests suspend in another way: see config/components/suspended.
 #
 # An uninstall deletes them. Each paramKind keeps a binding that stays, since the API server stops watching a built-in kind with
 # its last binding, and never begins again (calculatePolicyData in k8s.io/apiserver).
+# The binding assent-suspension-hold owns the PDBs of guarded sets, so the garbage collector deletes them at an uninstall.
 #
 # The role view may not read bindings, and neither may an operator for one namespace. Both ask this policy by two dry runs.
 # Assent is suspended if the probe "hold" passes and the probe "installed" is refused.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -186,6 +187,13 @@ func (t *trialRun) enforceTrial(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if t.print && len(change.TrialManifests(read.Policies)) == 0 {
+		return fmt.Errorf("the cluster has no Policy of a trial here, so nothing is printed; apply the output of: %s", t.guardCommandLine("--observe", "--print"))
+	}
+	permanentHolds, err := t.readPermanentHolds(ctx)
+	if err != nil {
+		return err
+	}
 	var changed []changedSets
 	observed := 0
 	for i := range read.Policies {
@@ -195,7 +203,11 @@ func (t *trialRun) enforceTrial(ctx context.Context) error {
 		}
 		observed++
 		name, sets := applicationsOf(read, p)
-		why := change.WhyNotEnforced(read, p)
+		hold := permanentHolds[client.ObjectKeyFromObject(p)]
+		why := change.WhyNotEnforced(read, p, hold)
+		if why == "" && hold != nil && change.InTrial(p) {
+			t.printLine("Warning: %s/%s: %s", p.Namespace, name, hold.Text)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -224,9 +236,28 @@ func (t *trialRun) enforceTrial(ctx context.Context) error {
 	t.awaitSets(ctx, "the operator does not hold all pods", changed, t.editor.IsEnforced)
 	t.printLine("Enforced: %d. Still observed: %d. No pod restarts.\n  To see whether a drain would wait: %s", len(changed), observed-len(changed), t.commandLine("status", nil))
 	if len(changed) < observed {
-		t.printLine("  To enforce an application whose members the ACM does not see, name its sets: kubectl assent guard NAME -n NAMESPACE")
+		t.printLine("  To enforce an application that stays in the trial, name its sets: kubectl assent guard NAME -n NAMESPACE")
 	}
 	return nil
+}
+
+// readPermanentHolds returns, by their Policy, the applications that may never be able to spare a member.
+func (t *trialRun) readPermanentHolds(ctx context.Context) (map[client.ObjectKey]*scan.PermanentHold, error) {
+	systems, err := scan.Shipped()
+	if err != nil {
+		return nil, err
+	}
+	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.allNamespaces)
+	if err != nil {
+		return nil, err
+	}
+	holds := map[client.ObjectKey]*scan.PermanentHold{}
+	for _, a := range scan.Make(in, systems, t.userShell(t.cmd), scan.Request{}).Applications {
+		if a.PermanentHold != nil {
+			holds[client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy}] = a.PermanentHold
+		}
+	}
+	return holds, nil
 }
 
 // endTrial deletes the Policies of the trial, except those that were enforced, edited, or named by a set.

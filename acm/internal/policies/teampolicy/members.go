@@ -185,12 +185,12 @@ func (c access) adviceFor(a decision.ApplicationRef, found podCredentials, p *fa
 	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT:
 		return "the member is slow or hangs, so check its load and its log; a Policy can raise the collector's timeout_seconds", false
 	case m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN && (found.from != "" || found.problem == nil): // else the password could not be read
-		return "the login is refused; " + c.loginAdvice(a, found, write), true
+		return "the login is refused; " + c.loginAdvice(a, found, write) + c.tokenAdvice(), true
 	case found.mesh != "":
 		return found.mesh.Advice(), false
 	case found.problem != nil:
 		return found.problem.Error(), false
-	case found.encryption.pods[p.UID] && aboutTLS.MatchString(requestPrefix.ReplaceAllString(problem, "")):
+	case aboutTLS.MatchString(requestPrefix.ReplaceAllString(problem, "")) && found.encryption.pods[p.UID]:
 		return found.encryption.untrustedAdvice(write), true
 	case aboutTLS.MatchString(requestPrefix.ReplaceAllString(problem, "")):
 		return "if the members use TLS, " + write + " connection: {tls: {caSecretRef: {name: SECRET}, serverName: NAME}}", true
@@ -214,6 +214,14 @@ func (c access) loginAdvice(a decision.ApplicationRef, found podCredentials, wri
 		tried = "the platform team has turned off passwords from pods"
 	}
 	return fmt.Sprintf("%s; for a login of your choice, %s connection: {username: USER, secretRef: {name: SECRET, keys: {password: KEY}}}", tried, write)
+}
+
+// tokenAdvice returns advice for a shipped system whose pods have no password, such as Consul. It returns "" for any other system.
+func (c access) tokenAdvice() string {
+	if c.hints == nil || len(c.hints.Logins) > 0 {
+		return ""
+	}
+	return "; if the members require a token, write only connection: {secretRef: {name: SECRET, keys: {token: KEY}}}"
 }
 
 // examplePortKey returns a key of connection.ports for advice.

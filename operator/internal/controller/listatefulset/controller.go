@@ -76,7 +76,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	if !ok {
 		c.forgetSet(req.NamespacedName)
-		return reconcile.Result{}, nil
+		return reconcile.Result{}, c.deleteLeftoverPDB(ctx, req.NamespacedName)
 	}
 	state.pods.Store(int64(max(in.Size(), plan.Replicas(in.Set))))
 	p := plan.Make(in)

@@ -87,7 +87,7 @@ var byDataRisk = map[string]advice{
 // byCode has the advice for the system's reason codes. A policy that uses the same code does not get this advice.
 var byCode = map[string]advice{
 	CodeNodeUnreachable: {endsWhen: "the node is back, or is declared lost", podDown: true, oftenStuck: true, ways: []way{outOfService, rebuildOffDeadNode}, details: []way{describeNode}, repairOnly: true, whomToAsk: platformRunsNodes},
-	CodeNodeClosed:      {endsWhen: "its node is schedulable again", podDown: true, ways: []way{openNode}, repairOnly: true, whomToAsk: platformRunsNodes},
+	CodeNodeClosed:      {endsWhen: "its node is schedulable again", podDown: true, ways: []way{openNode, rebuildOffRetiredNode, consentOnRetiredNode}, repairOnly: true, whomToAsk: platformRunsNodes},
 	CodeUnschedulable:   {endsWhen: "a node has room for the Pod", podDown: true, oftenStuck: true, ways: []way{reopenLastNode, editSet, takeBack}, details: []way{describePod}, whomToAsk: platformRunsNodes},
 	CodeImage:           {endsWhen: "the image can be pulled", podDown: true, oftenStuck: true, ways: []way{setImage, takeBack}, details: []way{describePod}},
 	CodeCrashes:         {endsWhen: "the container stays up", podDown: true, oftenStuck: true, ways: []way{editSet, rebuildCorruptMember, takeBack}, details: []way{podLog}},

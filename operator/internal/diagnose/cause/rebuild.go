@@ -31,9 +31,15 @@ func (s situation) canRebuild() bool {
 	return rebuild.Refusal(s.Set) == "" && hasOthers && statefulpod.ActiveRebuild(s.statefulPod(s.pod)) == nil
 }
 
+// anotherMemberIsDown reports whether another member of the set is unavailable. A rebuild of the pod would then only wait,
+// and two members that are down would wait for each other.
+func (s situation) anotherMemberIsDown() bool {
+	return slices.ContainsFunc(s.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name != s.pod && !p.Status.Available })
+}
+
 // offerRebuild returns the command `kubectl assent rebuild`. Its description starts with condition.
 func offerRebuild(s situation, condition string) Way {
-	if !s.canRebuild() {
+	if !s.canRebuild() || s.anotherMemberIsDown() {
 		return Way{}
 	}
 	does := condition + "rebuild " + s.pod + " from the others; its old PVs stay until it has caught up"
@@ -51,7 +57,7 @@ func rebuildLostMember(s situation) Way {
 
 // prefersRebuild reports whether the command rebuild comes before deleting the PVCs by hand. The policy default refuses it.
 func (s situation) prefersRebuild() bool {
-	return s.canRebuild() && (s.Set.Spec.Policy != "default" || s.hasOwnPolicy())
+	return s.canRebuild() && !s.anotherMemberIsDown() && (s.Set.Spec.Policy != "default" || s.hasOwnPolicy())
 }
 
 // rebuildCorruptMember offers a rebuild for a member whose disk may be corrupt, which only a person can judge. It offers none while
@@ -80,6 +86,22 @@ func consentToRebuild(s situation) Way {
 	const does = "for later: consent to a rebuild whenever a node is retired with a local disk"
 	w := s.editWorkload(does, "annotate", "--overwrite", s.workloadRef(), guard.Option("disruption.lostDisk")+"="+string(v1alpha1.LostDiskRebuild))
 	return w.withRisk("the operator then deletes such PVCs by itself")
+}
+
+// rebuildOffRetiredNode offers a rebuild for a member whose local disk is on a node that is being removed permanently.
+func rebuildOffRetiredNode(s situation) Way {
+	if !s.nodeOrGuess().Retired || s.down == nil || !maintenance.CannotSwap(s.down) {
+		return Way{}
+	}
+	return offerRebuild(s, "if the node goes for good, ")
+}
+
+// consentOnRetiredNode offers the setting lostDisk=Rebuild while the retired node still exists.
+func consentOnRetiredNode(s situation) Way {
+	if !s.nodeOrGuess().Retired {
+		return Way{}
+	}
+	return consentToRebuild(s)
 }
 
 // cancelRebuild returns the command that cancels the rebuild that the situation waits for. That may be in another set of the application.

@@ -28,6 +28,8 @@ type Input struct {
 	Services []corev1.Service
 	// PDBs are the PodDisruptionBudgets of the namespace, without those of other sets.
 	PDBs []policyv1.PodDisruptionBudget
+	// Installation owns the PDB of a stand-in. It is the zero value if it is unknown.
+	Installation workload.Installation
 	// PVCs are the PVCs that carry the set's label.
 	PVCs []corev1.PersistentVolumeClaim
 	// Marked has the UIDs of the PVCs that this process has already protected from pruning. The planner only reads it.

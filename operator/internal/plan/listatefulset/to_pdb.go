@@ -39,7 +39,7 @@ func planPDB(in Input) pdbChanges {
 	for i := range in.PDBs {
 		b := &in.PDBs[i]
 		switch {
-		case b.Name == want.Name && belongsToSet(in.Set, b), metav1.IsControlledBy(b, in.Set):
+		case b.Name == want.Name && isOwnPDB(in.Set, b), metav1.IsControlledBy(b, in.Set):
 			mine = b
 		case selectsPodsOfSet(in, b):
 			others = append(others, b.Name)
@@ -52,11 +52,11 @@ func planPDB(in Input) pdbChanges {
 		return deferToWorkloadPDB(mine, others)
 	}
 	taken := slices.ContainsFunc(in.PDBs, func(b policyv1.PodDisruptionBudget) bool {
-		return b.Name == want.Name && !belongsToSet(in.Set, &b)
+		return b.Name == want.Name && !isOwnPDB(in.Set, &b)
 	})
 	out := pdbChanges{}
 	off := pdbMode(in.Set) == v1alpha1.PDBNone
-	upToDate := mine != nil && metav1.IsControlledBy(mine, in.Set) && pdbIsAsWanted(mine, want)
+	upToDate := mine != nil && pdbIsAsWanted(mine, want)
 	switch {
 	case off && mine != nil && mine.DeletionTimestamp.IsZero():
 		out.remove = append(out.remove, *mine)
@@ -134,11 +134,14 @@ func newPDB(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 }
 
 // adaptPDBForStandIn prepares a stand-in's PDB for a suspension or an uninstall. The label lets people delete all such PDBs at once.
-// One that stays must follow the StatefulSet's replicas by itself: after a scale-in, its minAvailable would block every drain.
-// While pods are still to leave, only minAvailable counts them.
+// An operator for one namespace does not know the installation. Its PDB stays, and must follow the StatefulSet's replicas by itself:
+// after a scale-in, its minAvailable would block every drain. While pods are still to leave, only minAvailable counts them.
 func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 	if workload.Of(in.Set).Creates() {
 		return
+	}
+	if in.Installation.UID != "" {
+		b.OwnerReferences = []metav1.OwnerReference{in.Installation.OwnerReference()}
 	}
 	facts := workload.FactsOf(in.Set)
 	b.Labels[v1alpha1.LabelGuard] = string(facts.GuardLabel)
@@ -149,7 +152,16 @@ func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 	}
 }
 
+// isOwnPDB reports whether the PDB belongs to the set, also if the installation is its owner.
+func isOwnPDB(set *v1alpha1.LiStatefulSet, pdb *policyv1.PodDisruptionBudget) bool {
+	return belongsToSet(set, pdb) || (workload.OwnedByInstallation(pdb) && workload.SetOfPDB(pdb) == set.Name)
+}
+
 func pdbIsAsWanted(have, want *policyv1.PodDisruptionBudget) bool {
+	isWantedOwner := func(owner metav1.OwnerReference) bool { return owner.UID == want.OwnerReferences[0].UID }
+	if !slices.ContainsFunc(have.OwnerReferences, isWantedOwner) {
+		return false
+	}
 	return hasLabels(have.Labels, want.Labels) && reflect.DeepEqual(have.Spec.MinAvailable, want.Spec.MinAvailable) &&
 		reflect.DeepEqual(have.Spec.MaxUnavailable, want.Spec.MaxUnavailable) && equality.Semantic.DeepEqual(have.Spec.Selector, want.Spec.Selector)
 }

@@ -82,8 +82,9 @@ func (h *NodeView) answerWhileMarked(mark *Mark) Answer {
 	a := Answer{State: Waiting, Pods: len(remaining)}
 	denied, others := h.firstReasons(remaining)
 	cannotLeave, notClosed := h.guardedPodReasons(mark)
-	denied = cmp.Or(denied, cannotLeave)
-	others = cmp.Or(others, h.keptForRebuild(), notClosed)
+	canceled, rebuilding := h.keptForRebuild()
+	denied = cmp.Or(denied, cannotLeave, canceled)
+	others = cmp.Or(others, rebuilding, notClosed)
 	switch {
 	case mark.Mode == "":
 		a.State = Denied
@@ -200,26 +201,6 @@ func (h *NodeView) remainingPods(permanent bool) map[string]bool {
 		remaining[h.Rebuilding[i].Namespace+"/"+h.Rebuilding[i].Name] = true
 	}
 	return remaining
-}
-
-// RebuildNode returns the node that has the old volumes of an active rebuild, if it goes for good. It is empty otherwise.
-func RebuildNode(s *v1alpha1.StatefulPod) string {
-	if r := statefulpod.ActiveRebuild(s); r != nil {
-		return r.Node
-	}
-	return ""
-}
-
-// keptForRebuild returns why the node has to stay although a pod has left it, or "" if no rebuild needs its disks.
-func (h *NodeView) keptForRebuild() string {
-	pods := map[string]bool{}
-	for i := range h.Rebuilding {
-		pods[h.Rebuilding[i].Namespace+"/"+h.Rebuilding[i].Name] = true
-	}
-	if len(pods) == 0 {
-		return ""
-	}
-	return formatReason(acmrequest.CodeMaintenanceUnderway, lowestName(pods)+": it is being rebuilt, and its old disk is needed until it has caught up")
 }
 
 // openInstance is one pod's instance in an Operation that is about the node. It has not ended.

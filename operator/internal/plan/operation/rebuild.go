@@ -9,6 +9,7 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/approval"
 	"assent.dev/assent/operator/internal/model/rebuild"
+	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -139,8 +140,9 @@ func (snap *snapshot) changeForRebuildRequest(s *v1alpha1.StatefulPod) *change {
 	case active != nil:
 		return nil
 	}
+	keptNode := maintenance.RebuildNode(s) // a node that stays for the last way back is needed for the next one too
 	return &change{"a rebuild is requested", func(s *v1alpha1.StatefulPodSpec) {
-		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.PVCUIDs, Canceled: request.Cancel}
+		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.PVCUIDs, Node: keptNode, Canceled: request.Cancel}
 	}}
 }
 

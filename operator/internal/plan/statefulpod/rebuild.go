@@ -165,7 +165,8 @@ func (r *rebuilder) recordOldVolumes() {
 		isRequested := len(r.spec.ClaimUIDs) == 0 || slices.Contains(r.spec.ClaimUIDs, string(pvc.UID))
 		switch {
 		case !isRequested:
-			r.giveUp("PVC %s was created after the request, so nothing is deleted; request the rebuild again to delete that PVC too", pvc.Name)
+			r.giveUp("PVC %s was created after the request, so nothing is deleted now; request the rebuild again only to delete that PVC too. "+
+				"A PV that an earlier rebuild has kept has the annotation %s", pvc.Name, v1alpha1.AnnotationRetainedFor)
 			return
 		case pvc.DeletionTimestamp != nil:
 			r.giveUp("PVC %s is being deleted already; delete pod %s, and it starts with a new one", pvc.Name, r.StatefulPod.Name)

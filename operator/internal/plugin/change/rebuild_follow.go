@@ -36,22 +36,40 @@ func (r Rebuilder) followRebuilds(ctx context.Context, rebuilds []*trackedRebuil
 		switch {
 		case errors.Is(err, snapshot.ErrNoSet), apierrors.IsForbidden(err), apierrors.IsUnauthorized(err):
 			return false, err
+		case apierrors.IsConflict(err): // the next poll withdraws the refused rebuild
 		case err != nil && ctx.Err() == nil && err.Error() != lastError: // copying takes hours, and an API server may restart meanwhile
 			lastError = err.Error()
 			r.printLine("trying again: %v", err)
 		}
 		return !slices.ContainsFunc(rebuilds, r.isAwaited), nil
 	})
-	open := slices.IndexFunc(rebuilds, func(f *trackedRebuild) bool { return !f.ended })
+	open := firstUnfinished(rebuilds)
 	switch {
 	case err != nil && !wait.Interrupted(err):
 		failures = append(failures, err)
-	case open >= 0 && r.Wait:
-		failures = append(failures, errors.New(r.describeUnfinished(rebuilds[open])))
-	case open >= 0:
-		r.printLine("%s", r.describeUnfinished(rebuilds[open]))
+	case open == nil:
+	case open.refusal != "":
+		failures = append(failures, notRebuiltError(open))
+	case r.Wait:
+		failures = append(failures, errors.New(r.describeUnfinished(open)))
+	default:
+		r.printLine("%s", r.describeUnfinished(open))
 	}
 	return errors.Join(failures...)
+}
+
+// firstUnfinished returns the rebuild to report when the command stops waiting, or nil. One that has started comes before those that wait.
+func firstUnfinished(rebuilds []*trackedRebuild) (first *trackedRebuild) {
+	for _, f := range rebuilds {
+		if !f.ended && (first == nil || f.started) {
+			first = f
+		}
+	}
+	return first
+}
+
+func notRebuiltError(f *trackedRebuild) error {
+	return fmt.Errorf("%s is not rebuilt, and keeps its volumes: %s", f.pod, f.refusal)
 }
 
 // isAwaited reports whether the command still has to wait for the rebuild.
@@ -65,7 +83,11 @@ func (r Rebuilder) describeUnfinished(f *trackedRebuild) string {
 	if r.Cancel {
 		return fmt.Sprintf("%s does not have its old volumes yet, and the operator continues. To see why: %s", f.pod, why)
 	}
-	return fmt.Sprintf("%s is not rebuilt yet, and the operator continues. To see why: %s\nTo cancel: %s", f.pod, why, r.cancelCommand(f.pod))
+	cancel := r.cancelCommand(f.pod)
+	if r.Pod == "" {
+		cancel = r.Shell.Kubectl(r.Set.Namespace, "assent", "rebuild", r.Set.Name, "--all", "--cancel")
+	}
+	return fmt.Sprintf("%s is not rebuilt yet, and the operator continues. To see why: %s\nTo cancel: %s", f.pod, why, cancel)
 }
 
 // pollRebuilds reads the rebuilds once, prints what is new, and withdraws refused requests. It returns the failures of the rebuilds that have
@@ -83,6 +105,7 @@ func (r Rebuilder) pollRebuilds(ctx context.Context, rebuilds []*trackedRebuild)
 	}
 	for _, f := range rebuilds {
 		s := statefulPodOf(set, f.pod)
+		f.started = hasStartedRebuild(s)
 		progress := rebuild.ProgressOf(f.id, set.LiStatefulSet, s, steps[f.pod])
 		switch {
 		case f.ended:
@@ -160,7 +183,7 @@ func (r Rebuilder) reportEnd(f *trackedRebuild, s *v1alpha1.StatefulPod, progres
 	}
 	switch {
 	case progress.State == rebuild.Canceled && f.refusal != "":
-		return fmt.Errorf("%s is not rebuilt, and keeps its volumes: %s", f.pod, f.refusal)
+		return notRebuiltError(f)
 	case progress.State == rebuild.Canceled && r.Cancel:
 		r.printLine("%s: its rebuild is canceled, and it has the volumes that it had before", f.pod)
 	case progress.State == rebuild.Completed && r.Cancel:

@@ -1,7 +1,9 @@
 package change
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -17,6 +19,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
@@ -76,11 +79,14 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 		return fmt.Errorf("no ValidatingAdmissionPolicyBinding has the label %s: Assent is not installed, or its admission policies are of an earlier release; "+
 			"check --context, or apply config/all", v1alpha1.LabelSuspendable)
 	}
+	if action == admissionregistrationv1.Deny && kube.SuspendedByManifests(&bindings[0]) {
+		return errors.New("the suspension is in Assent's manifests; set the Helm value suspended to false, or remove config/components/suspended from your overlay")
+	}
 	// The binding that the probe tests is patched last, so a successful probe covers all bindings.
 	for _, last := range []bool{false, true} {
 		for i := range bindings {
 			b := &bindings[i]
-			if strings.Contains(b.Spec.PolicyName, "assent-suspension") != last {
+			if kube.AnswersSuspensionProbe(b) != last {
 				continue
 			}
 			if err := e.mergePatch(ctx, b, object{"spec": object{"validationActions": []any{action}}}); err != nil {
@@ -124,7 +130,7 @@ func (e Editor) releasePods(ctx context.Context, set *snapshot.Set) (needs []str
 			continue
 		}
 		if podNeeds != "" {
-			needs = append(needs, fmt.Sprintf("a preparation of %s is canceled, so check that member: %.300s", pod.Name, podNeeds))
+			needs = append(needs, fmt.Sprintf("a preparation of %s is canceled, so check that member: %.300s", pod.Name, describeNeeds(podNeeds)))
 		}
 		failed := e.mergePatch(ctx, pod, annotationsPatch(object{v1alpha1.AnnotationNeeds: nil, v1alpha1.AnnotationAbandoned: e.Now.UTC().Format(time.RFC3339Nano)}))
 		changedOne = changedOne || failed == nil
@@ -135,11 +141,24 @@ func (e Editor) releasePods(ctx context.Context, set *snapshot.Set) (needs []str
 	return needs, err
 }
 
+// describeNeeds returns the actions in a Pod's annotation of needs, or the annotation itself if it has none.
+func describeNeeds(annotation string) string {
+	var needs []struct{ Action string }
+	if json.Unmarshal([]byte(annotation), &needs) != nil {
+		return annotation
+	}
+	var actions []string
+	for _, need := range needs {
+		actions = append(actions, need.Action)
+	}
+	return cmp.Or(strings.Join(actions, ", "), annotation)
+}
+
 // deletePDB deletes the PDB that the operator has created for a stand-in. The operator creates it again after the suspension.
 func (e Editor) deletePDB(ctx context.Context, set *snapshot.Set) error {
 	pdb := &policyv1.PodDisruptionBudget{}
 	found, err := kube.Get(ctx, e.Client, client.ObjectKey{Namespace: set.Namespace, Name: listatefulset.PDBName(set.LiStatefulSet)}, pdb)
-	if !found || !metav1.IsControlledBy(pdb, set.LiStatefulSet) {
+	if !found || workload.SetOfPDB(pdb) != set.Name {
 		return err
 	}
 	if err := e.Client.Delete(ctx, pdb, client.Preconditions{UID: &pdb.UID}); client.IgnoreNotFound(err) != nil {

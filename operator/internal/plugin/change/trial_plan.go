@@ -175,13 +175,17 @@ func freePolicyName(namespace, wanted string, taken map[string]bool) string {
 	}
 }
 
-// WhyNotEnforced returns why a Policy of the trial cannot be enforced yet, or "" if the ACM sees the members of all its applications.
-func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy) string {
+// WhyNotEnforced returns why a Policy of the trial cannot be enforced yet, or "" if the ACM sees the members of all its applications
+// and their drains can end. hold may be nil.
+func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy, hold *scan.PermanentHold) string {
 	for i := range trial.Applications {
 		a := &trial.Applications[i]
 		if a.Namespace == p.Namespace && a.Policy == p.Name && a.Members != report.MembersSeen {
 			return a.WhyNotSeen
 		}
+	}
+	if hold != nil && hold.Certain {
+		return hold.Text + ": " + hold.Command
 	}
 	return ""
 }

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/operator/internal/plan/turn"
 )
@@ -29,6 +30,10 @@ func (s *survey) stallsOn(node string, stranded []*resident) (findings []finding
 	limits := map[string]limit{}
 	pods := map[string][]*resident{}
 	for _, r := range stranded {
+		if r.rebuilds && !s.getsNewNodes(node) {
+			findings = append(findings, blockingFinding(
+				"Node %s is replaced only after pod %s is rebuilt, and no other node can take that pod (%s). Add a node first.", node, nameOf(r), r.whyNoNode))
+		}
 		for name, l := range s.limitsOf(r) {
 			limits[name] = l
 			pods[name] = append(pods[name], r)
@@ -44,6 +49,11 @@ func (s *survey) stallsOn(node string, stranded []*resident) (findings []finding
 		}
 	}
 	return findings
+}
+
+// getsNewNodes reports whether an autoscaler may add a node for the pods of this one.
+func (s *survey) getsNewNodes(node string) bool {
+	return s.hasClusterAutoscaler || metav1.HasLabel(s.byName[node].ObjectMeta, karpenterNodePool)
 }
 
 // stallOf returns the finding for pods that exceed a limit. stalls is false if the operator handles the case itself.
@@ -62,7 +72,7 @@ func (s *survey) stallOf(node string, l limit, pods []*resident) (f finding, sta
 		return blockingFinding("Node %s never becomes empty, because volumes keep %s there, and %s. Relax the PDB for the upgrade.",
 			node, listPods(pinned), l.rule), unguarded
 	}
-	if s.hasClusterAutoscaler || metav1.HasLabel(s.byName[node].ObjectMeta, karpenterNodePool) {
+	if s.getsNewNodes(node) {
 		return noteFinding("Node %s waits until the autoscaler adds a node for %s. Check that the autoscaler is below its maximum.", node, listPods(unplaced)), true
 	}
 	return blockingFinding("Node %s never becomes empty, because no other node can take %s (%s), and %s. Add a node, or make room on another.",
@@ -84,7 +94,7 @@ func (s *survey) limitsOf(r *resident) map[string]limit {
 		return limits
 	}
 	for _, pdb := range turn.PDBsSelecting(r.Pod, s.pdbs) {
-		ofItsSet := r.member != nil && metav1.IsControlledBy(pdb, r.member.Set)
+		ofItsSet := r.member != nil && workload.SetOfPDB(pdb) == r.member.Set.Name
 		allowed := fullAllowance(pdb)
 		// A PDB that allows nothing is reported as that.
 		if !ofItsSet && allowed > 0 && statefulpod.Ready(r.Pod) {

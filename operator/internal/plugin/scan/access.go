@@ -24,6 +24,8 @@ type Access struct {
 	Ports          []int  `json:"ports,omitempty"`
 	// ToDo is what a person has to do so that the ACM sees the members, and no step is held permanently.
 	ToDo []ToDo `json:"toDo,omitempty"`
+	// PermanentHold is the entry of ToDo that warns of a permanent hold, or nil.
+	PermanentHold *PermanentHold `json:"-"`
 }
 
 // Secret is one that the ACM will use. Of several keys for one purpose, the ACM uses the first that the Secret has.

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
-	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -23,8 +23,7 @@ func selectorMatches(selector *metav1.LabelSelector, podLabels map[string]string
 // selectorOf returns the PDB's selector. For a PDB that Assent manages it selects nothing, since that may allow no eviction on purpose.
 func selectorOf(b *policyv1.PodDisruptionBudget) labels.Selector {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-	owner := metav1.GetControllerOf(b)
-	isAssents := owner != nil && owner.APIVersion == v1alpha1.GroupVersion.String()
+	isAssents := workload.SetOfPDB(b) != ""
 	if err != nil || isAssents {
 		return labels.Nothing()
 	}

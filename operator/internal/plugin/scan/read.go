@@ -73,6 +73,15 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	if err != nil {
 		return Input{}, err
 	}
+	ciliumPolicies, err := readCiliumPolicies(ctx, c, where)
+	if err != nil {
+		return Input{}, err
+	}
+	for i := range ciliumPolicies {
+		if err := in.addCiliumPolicy(&ciliumPolicies[i], ""); err != nil {
+			return Input{}, err
+		}
+	}
 	// Only a list that was read has a resourceVersion.
 	in.PDBsUnknown = pdbs.ResourceVersion == ""
 	in.StandInsUnknown = standIns.ResourceVersion == "" && !in.NotInstalled
@@ -119,12 +128,21 @@ var Kinds = map[schema.GroupVersionKind]func() client.Object{
 	policyv1.SchemeGroupVersion.WithKind("PodDisruptionBudget"): func() client.Object { return &policyv1.PodDisruptionBudget{} },
 	networkingv1.SchemeGroupVersion.WithKind("NetworkPolicy"):   func() client.Object { return &networkingv1.NetworkPolicy{} },
 	v1alpha1.GroupVersion.WithKind("Policy"):                    func() client.Object { return &v1alpha1.Policy{} },
+	ciliumPolicyKind:                                            nil, // it is converted
+	// helm template prints this version for charts that ask the cluster which it has.
+	{Group: policyv1.GroupName, Version: "v1beta1", Kind: "PodDisruptionBudget"}: func() client.Object { return &policyv1.PodDisruptionBudget{} },
 }
 
 // FromManifests returns the Input for manifests of Kinds. Those without a namespace are put into the given one.
 func FromManifests(manifests []*unstructured.Unstructured, namespace string) (Input, error) {
 	in := Input{StandInsUnknown: true, FromFiles: true}
 	for _, m := range manifests {
+		if m.GroupVersionKind() == ciliumPolicyKind {
+			if err := in.addCiliumPolicy(m, namespace); err != nil {
+				return Input{}, err
+			}
+			continue
+		}
 		o := Kinds[m.GroupVersionKind()]()
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, o); err != nil {
 			return Input{}, fmt.Errorf("%s %.80q: %w; kubectl apply --dry-run=server names the field", m.GetKind(), m.GetName(), err)

@@ -6,6 +6,6 @@ import "assent.dev/assent/operator/internal/plan/guard"
 func (p *page) writeSuspension(suspended bool) {
 	if suspended {
 		p.writeLine(span{guard.SuspendedText + ".", red})
-		p.writeLine(plainSpan("A cluster admin ends that with: kubectl assent resume"))
+		p.writeLine(plainSpan("A cluster admin ends that with: kubectl assent resume. After an uninstall, only a new installation ends it"))
 	}
 }
