@@ -102,10 +102,10 @@ func TestATrialHasTheEnginesLimitsAndSaysWhatIsWrong(t *testing.T) {
 		},
 		`\".manifest\" is not a rule or data file of the bundle`:        func(t *trial) { t.Files = map[string]string{".manifest": "{}"} },
 		`\"policy_test.rego\" is not a rule or data file of the bundle`: func(t *trial) { t.Files = map[string]string{"policy_test.rego": ""} },
-		`"file":"input","line":2`:                                    func(t *trial) { t.Input = "{\n]" },
-		`unknown field \"tagret\"`:                                   func(t *trial) { t.Input = `{"tagret": {}}` },
-		"want an object":                                             func(t *trial) { t.Facts = "null" },
-		"application.sets.a is null":                                 func(t *trial) { t.Input = `{"application": {"sets": {"a": null}}}` },
+		`"file":"input","line":2`:                                       func(t *trial) { t.Input = "{\n]" },
+		`unknown field \"tagret\"`:                                      func(t *trial) { t.Input = `{"tagret": {}}` },
+		"want an object":                                                func(t *trial) { t.Facts = "null" },
+		"application.sets.a is null":                                    func(t *trial) { t.Input = `{"application": {"sets": {"a": null}}}` },
 	} {
 		edited := trial{Policy: q.Policy, Input: q.Input, Facts: q.Facts}
 		change(&edited)

@@ -186,7 +186,7 @@ func TestWithoutARightToTheConfigurationsItServesAndSaysWhatToCopyOnce(t *testin
 	require.NoError(t, k.Ready(nil))
 	require.Equal(t, make([]string, webhooks), trusted(t, c))
 	require.Len(t, lines, 2, "a new certificate, and one complaint")
-	require.Contains(t, lines[1], "a cluster administrator copies ca.crt of Secret assent-system/assent-operator-webhook into it")
+	require.Contains(t, lines[1], "a cluster administrator must copy ca.crt of Secret assent-system/assent-operator-webhook into its caBundle")
 }
 
 // split reads Secrets as one account and all else as another.
