@@ -33,7 +33,7 @@ in a zone. The pods are evaluated in the order of a real request, each as if tho
 Nothing is reserved, and no pod is changed.
 
 You may call any replica. It forwards the preview to the replica that evaluates the application.
-An ACM that has just started to collect the application's facts answers facts.missing for some seconds.
+An ACM that has just started to watch the application answers facts.missing for some seconds.
 A --policy other than the operator's starts no collector. It is evaluated with the pods and the collectors that already run.
 
 An ACM with TLS requires a client certificate. Give its files with the --tls flags, or set ASSENT_TLS to a folder with the three
