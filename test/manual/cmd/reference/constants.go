@@ -102,4 +102,4 @@ func labels(p *page) {
 }
 
 // guardOption matches a key of the map of options, and the values of a choice.
-var guardOption = regexp.MustCompile(`(?m)^\t"([\w.]+)": +(?:choice\(.*\}, "(.*)"\))?`)
+var guardOption = regexp.MustCompile(`(?m)^\t"([\w.]+)": +(?:choiceOption\(.*\}, "(.*)"\))?`)

@@ -9,7 +9,7 @@ import (
 )
 
 // metricCall matches the constructors of client_golang, and the operator's helpers around them.
-var metricCall = regexp.MustCompile(`^(?:prometheus\.New(?:Desc|Counter|Gauge|Histogram|Summary)\w*|counter|gauge|histogram|describe)$`)
+var metricCall = regexp.MustCompile(`^(?:prometheus\.New(?:Desc|Counter|Gauge|Histogram|Summary)\w*|newCounter|newGauge|newHistogram|newDesc)$`)
 
 func metrics(p *page) {
 	p.add("# Metrics", "[Monitoring](../monitoring.md) has the alerts and the dashboard that use these metrics.",
