@@ -172,7 +172,7 @@ var byCondition = map[string]advice{
 	"ObjectRefused":       {endsWhen: "the API server accepts the object", person: true, ways: []way{editSet}, details: []way{describeSet}},
 	"NameTaken":           {endsWhen: "the other object is gone, or fits the set", person: true, ways: []way{editSet}, details: []way{describeSet}},
 	"Refused":             {endsWhen: "the policy is corrected; its last good version decides", aside: true, person: true, ways: []way{editPolicy}, details: []way{acmLog}},
-	"Growing":             {endsWhen: "the PVCs have grown", aside: true, details: []way{describePVCs}},
+	"Growing":             {endsWhen: "the PVCs have grown", aside: true, ways: []way{rebuildSmallPVCs}, details: []way{describePVCs}},
 	"Waiting":             {endsWhen: pvcGone, stuck: true, details: []way{describePVCs}},
 	"SecondBudget":        {endsWhen: "one PDB selects the pods", aside: true, person: true, ways: []way{dropOwnPDB}, details: []way{listPDBs}},
 	"BudgetTaken":         {endsWhen: "the other PDB is gone", aside: true, person: true, details: []way{listPDBs}},

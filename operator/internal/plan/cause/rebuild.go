@@ -94,6 +94,15 @@ func rebuildOffRetiredNode(s situation) Way {
 	return offerRebuild(s, "if the node goes for good, ")
 }
 
+// rebuildSmallPVCs is for a guarded set whose PVCs are smaller than its template. The operator expands only a LiStatefulSet's.
+func rebuildSmallPVCs(s situation) Way {
+	if !s.canRebuild() {
+		return Way{}
+	}
+	const does = "nothing expands a StatefulSet's PVCs; unless you enlarge them yourself, rebuild the members on new ones"
+	return offer(does, s.kubectl("assent", "rebuild", s.Set.Name, "--all"), s.may("patch", setResource, s.Set.Name))
+}
+
 // consentOnRetiredNode names the consent before the node is gone.
 func consentOnRetiredNode(s situation) Way {
 	if !s.itsNode().Retired {

@@ -100,3 +100,11 @@ func TestRetiredNodeNamesTheConsent(t *testing.T) {
 		require.Equal(t, retired, strings.Contains(commands, rebuildCommand), commands)
 	}
 }
+
+func TestSmallPVCsOfAStatefulSetAreRebuilt(t *testing.T) {
+	wayIn := func(changes ...func(*Input)) Way {
+		return rebuildSmallPVCs(situation{Input: rollout().with(withPVC).with(changes...)})
+	}
+	require.Equal(t, "kubectl assent rebuild db --all -n shop", wayIn(labeled).Command)
+	require.Empty(t, wayIn().Command, "the operator expands a LiStatefulSet's")
+}
