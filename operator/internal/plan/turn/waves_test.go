@@ -122,7 +122,7 @@ func TestPickCountsGuardedPods(t *testing.T) {
 	})
 	t.Run("the set's own PDB does not count", func(t *testing.T) {
 		p := withPDB()
-		p.PDBs[0].OwnerReferences = []metav1.OwnerReference{{UID: "db0", Controller: new(true)}}
+		p.PDBs[0].OwnerReferences = []metav1.OwnerReference{{Kind: "LiStatefulSet", Name: "db0", UID: "db0", Controller: new(true)}}
 		require.Equal(t, pending, p.Pick(nil, pending, 3))
 	})
 	t.Run("pods without room stay down", func(t *testing.T) {
