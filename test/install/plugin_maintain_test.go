@@ -120,7 +120,7 @@ func (u *onCall) runsUntilEvicted(pod *corev1.Pod) bool {
 	require.Equal(u, code, process.ends(), process.out.String())
 	u.Log(process.out.String())
 	require.NotContains(u, process.out.String(), "forbidden")
-	require.NotContains(u, process.out.String(), "to expire", "the pod before has released the Lease")
+	require.NotContains(u, process.out.String(), "the Lease is held by", "the pod before has released the Lease")
 	u.endsJobPod(pod, phase)
 	return isEvicted
 }

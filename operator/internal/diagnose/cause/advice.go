@@ -173,7 +173,7 @@ var byCondition = map[string]advice{
 	"ObjectRefused":       {endsWhen: "the API server accepts the object", needsPerson: true, ways: []way{editSet}, details: []way{describeSet}},
 	"NameTaken":           {endsWhen: "the object with that name is deleted, or the set can adopt it", needsPerson: true, ways: []way{editSet}, details: []way{describeSet}},
 	"Refused":             {endsWhen: "the policy is corrected; its last good version decides", blocksNoStep: true, needsPerson: true, ways: []way{editPolicy}, details: []way{acmLog}},
-	"Growing":             {endsWhen: "the PVCs have grown", blocksNoStep: true, details: []way{describePVCs}},
+	"Growing":             {endsWhen: "the PVCs have grown", blocksNoStep: true, ways: []way{rebuildSmallPVCs}, details: []way{describePVCs}},
 	"Waiting":             {endsWhen: pvcGone, oftenStuck: true, details: []way{describePVCs}},
 	"SecondBudget":        {endsWhen: "one PDB selects the pods", blocksNoStep: true, needsPerson: true, ways: []way{dropOwnPDB}, details: []way{listPDBs}},
 	"BudgetTaken":         {endsWhen: "the other PDB is gone", blocksNoStep: true, needsPerson: true, details: []way{listPDBs}},

@@ -96,6 +96,15 @@ func rebuildOffRetiredNode(s situation) Way {
 	return offerRebuild(s, "if the node goes for good, ")
 }
 
+// rebuildSmallPVCs is for a guarded set whose PVCs are smaller than its template. The operator expands only a LiStatefulSet's.
+func rebuildSmallPVCs(s situation) Way {
+	if !s.canRebuild() {
+		return Way{}
+	}
+	const does = "nothing expands a StatefulSet's PVCs; unless you enlarge them yourself, rebuild the members on new ones"
+	return newWay(does, s.kubectlCommand("assent", "rebuild", s.Set.Name, "--all"), s.rightTo("patch", setResource, s.Set.Name))
+}
+
 // consentOnRetiredNode offers the setting lostDisk=Rebuild while the retired node still exists.
 func consentOnRetiredNode(s situation) Way {
 	if !s.nodeOrGuess().Retired {
