@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"assent.dev/assent/acm/internal/process/await"
@@ -28,13 +29,26 @@ func (a *clusterAgent) handOver(ctx context.Context) (string, error) {
 	if err := a.sendCommand(ctx, a.addressOf(candidate), "CLUSTER", "FAILOVER"); err != nil {
 		return "", err
 	}
-	for began := a.o.Clock.Now(); a.o.Clock.Since(began) < failoverWithin; await.Sleep(ctx, a.o.Clock, pollInterval) {
-		m, err = a.queryNode(ctx, a.o.Server)
+	if err := a.awaitTakeOver(ctx, candidate.Address); err != nil {
+		return "", err
+	}
+	return candidate.Address, nil
+}
+
+// awaitTakeOver waits until this pod's server has become a replica. It fails after failoverWithin, or when ctx ends.
+func (a *clusterAgent) awaitTakeOver(ctx context.Context, replica string) error {
+	var lastErr error
+	for began := a.o.Clock.Now(); a.o.Clock.Since(began) < failoverWithin; {
+		m, err := a.queryNode(ctx, a.o.Server)
 		if err == nil && m.View.Self.Master != "" {
-			return candidate.Address, nil
+			return nil
+		}
+		lastErr = err
+		if !await.Sleep(ctx, a.o.Clock, pollInterval) {
+			return fmt.Errorf("waiting for the replica %s to take over: %w", replica, ctx.Err())
 		}
 	}
-	return "", errors.Join(errors.New("the replica "+candidate.Address+" has not taken over"), err)
+	return errors.Join(errors.New("the replica "+replica+" has not taken over"), lastErr)
 }
 
 // bestReplica returns the replica in sync that has most of the master's data, or an agent.Waiting if none is in sync.
