@@ -281,8 +281,11 @@ func (c *client) listPartitions(ctx context.Context) (*partitionTable, error) {
 	t := &partitionTable{minInSync: map[string]int{}, failedDisks: failedDisks(response)}
 	settings := kmsg.NewPtrDescribeConfigsRequest()
 	for _, topic := range response.Topics {
-		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil || topic.Topic == nil {
+		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
 			return nil, fmt.Errorf("listing the partitions of a topic: %w", err)
+		}
+		if topic.Topic == nil {
+			return nil, errors.New("listing the partitions: the broker returned a topic without a name")
 		}
 		if err := checkTopic(topic); err != nil {
 			return nil, fmt.Errorf("listing the partitions: %w", err)

@@ -191,6 +191,18 @@ func TestTopicsWhoseSettingsAreNotToldLeaveAllShardsUnknown(t *testing.T) {
 	require.NotNil(t, found.Election)
 }
 
+func TestListPartitions(t *testing.T) {
+	t.Run("topic without a name", func(t *testing.T) {
+		f := newFake(t).play()
+		f.mu.Lock()
+		f.metadata.Topics[0].Topic = nil
+		f.mu.Unlock()
+		found := f.collect(pods())
+		require.Nil(t, found.Shards)
+		require.Contains(t, found.Members["kafka-0"].Unknown["shards"], "the broker returned a topic without a name")
+	})
+}
+
 func TestPasswordAndCertificatesComeFromFiles(t *testing.T) {
 	authority, server, secrets := certs.New(t, "kafka"), t.TempDir(), t.TempDir()
 	authority.Issue(server, "*.kafka.default.svc")
