@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sort"
 	"time"
 
@@ -15,7 +17,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// ListApplications returns the applications of all replicas that the client may ask about, sorted by namespace and name.
+// ListApplications returns the applications of all replicas that the client may ask about, sorted by namespace, name and cluster.
 func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplicationsRequest) (*acmv1.ListApplicationsResponse, error) {
 	if err := s.admitPeer(ctx); err != nil {
 		return nil, err
@@ -24,12 +26,13 @@ func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplications
 	for _, at := range s.locateApplications(ctx) {
 		out.Applications = append(out.Applications, at.status)
 	}
-	sort.Slice(out.Applications, func(i, j int) bool {
-		a, b := out.Applications[i].Application, out.Applications[j].Application
-		if a.Namespace != b.Namespace {
-			return a.Namespace < b.Namespace
-		}
-		return a.Name < b.Name
+	slices.SortFunc(out.Applications, func(x, y *acmv1.ApplicationStatus) int {
+		a, b := x.GetApplication(), y.GetApplication()
+		return cmp.Or(
+			cmp.Compare(a.GetNamespace(), b.GetNamespace()),
+			cmp.Compare(a.GetName(), b.GetName()),
+			cmp.Compare(a.GetCluster(), b.GetCluster()),
+		)
 	})
 	return out, nil
 }

@@ -382,6 +382,25 @@ func TestInspectShowsAnIdleApplication(t *testing.T) {
 	require.Equal(t, application.GetName(), got.GetStatus().GetApplication().GetName())
 }
 
+func TestListApplications(t *testing.T) {
+	t.Run("sorts applications of one name by cluster", func(t *testing.T) {
+		w := acm(t, "a", approving())
+		for _, cluster := range []string{"d", "b", "e", "a", "c"} {
+			r := request(1)
+			r.Application.Cluster = cluster
+			r.Instances = nil
+			w.evaluate(r)
+		}
+		list, err := w.inspect.ListApplications(t.Context(), &acmv1.ListApplicationsRequest{})
+		require.NoError(t, err)
+		var clusters []string
+		for _, s := range list.GetApplications() {
+			clusters = append(clusters, s.GetApplication().GetCluster())
+		}
+		require.Equal(t, []string{"a", "b", "c", "d", "e"}, clusters)
+	})
+}
+
 func TestInspectShowsApplicationsFactsAndReservations(t *testing.T) {
 	w := acm(t, "a", approving())
 	_, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
