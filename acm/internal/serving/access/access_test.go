@@ -69,6 +69,15 @@ func TestAFileThatWouldSurpriseIsRefused(t *testing.T) {
 	}
 }
 
+func TestParse(t *testing.T) {
+	t.Run("reports clusters before namespaces", func(t *testing.T) {
+		for range 100 { // a random order would pass once by chance
+			_, err := Parse([]byte("clients: {a: {}}"))
+			require.ErrorContains(t, err, "clients: a: clusters is empty")
+		}
+	})
+}
+
 func TestAnEditCountsAtOnceAndABadOneChangesNothing(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "clients.yaml")
 	write := func(text string) {

@@ -38,18 +38,27 @@ func Parse(text []byte) (Clients, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Clients)) {
 		c := file.Clients[name]
-		for field, patterns := range map[string][]string{"clusters": c.Clusters, "namespaces": c.Namespaces} {
-			if len(patterns) == 0 {
-				return nil, fmt.Errorf(`clients: %s: %s is empty; list names, or write ["*"] for all`, name, field)
-			}
-			for _, p := range patterns {
-				if _, err := path.Match(p, ""); err != nil {
-					return nil, fmt.Errorf(`clients: %s: %s: %q is no pattern; want a name, "*" or the like of "team-a-*"`, name, field, p)
-				}
-			}
+		if err := checkPatterns(name, "clusters", c.Clusters); err != nil {
+			return nil, err
+		}
+		if err := checkPatterns(name, "namespaces", c.Namespaces); err != nil {
+			return nil, err
 		}
 	}
 	return file.Clients, nil
+}
+
+// checkPatterns fails if a list in a client's entry is empty, or has a malformed pattern.
+func checkPatterns(client, field string, patterns []string) error {
+	if len(patterns) == 0 {
+		return fmt.Errorf(`clients: %s: %s is empty; list names, or write ["*"] for all`, client, field)
+	}
+	for _, p := range patterns {
+		if _, err := path.Match(p, ""); err != nil {
+			return fmt.Errorf(`clients: %s: %s: %q is no pattern; want a name, "*" or the like of "team-a-*"`, client, field, p)
+		}
+	}
+	return nil
 }
 
 // Check returns nil if one of a certificate's names may read the namespace. With evaluate, that name must not be read-only.
