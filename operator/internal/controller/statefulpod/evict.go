@@ -57,7 +57,10 @@ func (c *Controller) checkPDBRefusal(ctx context.Context, in plan.Input) error {
 	own, others := workload.PDBsOf(in.Pod, in.StatefulPod.Spec.Set, kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items)
 	oneOtherAllows := len(others) == 1 && others[0].Status.DisruptionsAllowed > 0
 	switch {
-	case reads.Err != nil, !own && len(others) == 0:
+	case reads.Err != nil: // the eviction has still been refused, so its outcome must not become that of the failed read
+		return evictionRefused{v1alpha1.Reason{Code: acmrequest.CodeCapFull, Message: fmt.Sprintf(
+			"a PodDisruptionBudget refuses the eviction, and the operator cannot check whether it is the set's own; it is tried again: %.512s", reads.Err.Error())}}
+	case !own && len(others) == 0:
 		return evictionRefused{v1alpha1.Reason{Code: acmrequest.CodeCapFull, Message: "a PodDisruptionBudget refuses the eviction; it is tried again"}}
 	case own && (len(others) == 0 || oneOtherAllows):
 		return nil
