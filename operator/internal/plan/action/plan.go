@@ -1,4 +1,5 @@
 // Package action plans the calls of a Policy's actions and of the ACM's own, and the records by which their undo outlasts any process.
+// A record is an entry of status.actions: one call for one need of one step. It is stored before the call, and stays until its undo is done.
 package action
 
 import (
@@ -83,8 +84,8 @@ func Make(in Input) Plan {
 	wanted := in.wantedRecords()
 	for _, r := range in.Records() {
 		step := in.stepOf(&r)
-		asked := wantedVersionOf(wanted, &r)
-		if r.UndoingSince == nil && in.shouldUndo(&r, step, asked) {
+		wantedNow := wantedVersionOf(wanted, &r)
+		if r.UndoingSince == nil && in.shouldUndo(&r, step, wantedNow) {
 			p.Releases = true
 			r.UndoingSince = wholeSeconds(in.Now)
 			r.CalledAt = nil
@@ -98,7 +99,7 @@ func Make(in Input) Plan {
 				p.requeueWithin(podPoll)
 			}
 			// Once the step is approved, its pod may be gone. So only a call that has not succeeded is repeated then.
-			if asked != nil && asked.Digest == r.Digest && (step.State == v1alpha1.Waiting || r.CalledAt == nil) {
+			if wantedNow != nil && wantedNow.Digest == r.Digest && (step.State == v1alpha1.Waiting || r.CalledAt == nil) {
 				p.scheduleTry(in, r)
 			}
 		case !r.OwesUndo(), in.removedItsTarget(&r):
@@ -122,6 +123,7 @@ func Make(in Input) Plan {
 }
 
 // wantedRecords returns a new record for each need that a rule names now and that has an action, oldest first.
+// It returns none under mode Observe.
 func (in Input) wantedRecords() (records []v1alpha1.ActionRecord) {
 	if in.Policy.Spec.Mode == v1alpha1.PolicyObserve {
 		return nil
@@ -135,11 +137,11 @@ func (in Input) wantedRecords() (records []v1alpha1.ActionRecord) {
 		for i := range op.Status.Instances {
 			step := &op.Status.Instances[i]
 			for _, need := range step.Needs {
-				since, prepares := step.NeedsSince[need.Action]
+				since, hasSince := step.NeedsSince[need.Action]
 				a := in.actionFor(need)
 				// An approval may keep its need. The call must not follow its own early undo.
 				undoneEarly := a != nil && a.UndoWhen == v1alpha1.UndoPodRunning && hasRestartedPod(step)
-				if a != nil && prepares && !undoneEarly {
+				if a != nil && hasSince && !undoneEarly {
 					records = append(records, v1alpha1.ActionRecord{
 						Application: op.Spec.Application, Set: set.Name, Operation: op.Name, Pod: step.Pod, Index: step.Index, ACM: set.ACMName(),
 						Need: need, Since: since, Digest: digestOf(a), Undo: a.Undo, UndoWhen: a.UndoWhen,
@@ -154,6 +156,7 @@ func (in Input) wantedRecords() (records []v1alpha1.ActionRecord) {
 	return records
 }
 
+// digestOf returns the digest of a Policy's action, or "" for an action of the ACM.
 func digestOf(a *v1alpha1.Action) string {
 	if a == builtInAction {
 		return ""
@@ -171,6 +174,7 @@ func (in Input) setOf(name string) *v1alpha1.LiStatefulSet {
 	return nil
 }
 
+// stepOf returns the status of the step that the record was created for, or nil if there is none.
 func (in Input) stepOf(r *v1alpha1.ActionRecord) *v1alpha1.InstanceStatus {
 	for o := range in.Operations {
 		if in.Operations[o].Name != r.Operation {
@@ -184,8 +188,10 @@ func (in Input) stepOf(r *v1alpha1.ActionRecord) *v1alpha1.InstanceStatus {
 	return nil
 }
 
-// shouldUndo reports whether the call is to be undone now. An edit of the Policy never undoes what an approved step relies on.
-func (in Input) shouldUndo(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus, asked *v1alpha1.ActionRecord) bool {
+// shouldUndo reports whether the call is to be undone now: its step or its need is gone, or the pod that it awaits runs again.
+// While the step waits, an edit of the action or of its parameters also undoes the call. An edit never undoes what an approved step relies on.
+// step may be nil. wantedNow is the result of wantedVersionOf.
+func (in Input) shouldUndo(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStatus, wantedNow *v1alpha1.ActionRecord) bool {
 	switch {
 	case step == nil, !IsCurrent(r, step.NeedsSince):
 		return true
@@ -193,8 +199,8 @@ func (in Input) shouldUndo(r *v1alpha1.ActionRecord, step *v1alpha1.InstanceStat
 		return newContainersRun(in.Pods[r.Pod], in.Now)
 	case step.State != v1alpha1.Waiting:
 		return false
-	case asked != nil:
-		return asked.Digest != r.Digest || !bytes.Equal(parametersOf(asked), parametersOf(r))
+	case wantedNow != nil:
+		return wantedNow.Digest != r.Digest || !bytes.Equal(parametersOf(wantedNow), parametersOf(r))
 	}
 	return in.setOf(r.Set) == nil || in.actionFor(r.Need) == nil
 }
@@ -245,7 +251,8 @@ func (p *Plan) requeueWithin(d time.Duration) {
 	}
 }
 
-// Finish returns the records after some tries. Each try is its record, with the Failure that it ended in.
+// Finish returns the records after some tries. Each try is a copy of its record, with the Failure or the Answer that it ended in.
+// A record whose undo has succeeded is dropped.
 func Finish(records, tries []v1alpha1.ActionRecord, now time.Time) (next []v1alpha1.ActionRecord) {
 	for _, r := range records {
 		try := findRecord(tries, KeyOf(&r))

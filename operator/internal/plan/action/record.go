@@ -26,6 +26,7 @@ func CalledAt(records []*v1alpha1.ActionRecord, action string) (at time.Time) {
 	for _, r := range records {
 		switch {
 		case r.Need.Action != action:
+			// The record is for another action.
 		case r.CalledAt == nil:
 			return time.Time{}
 		case r.CalledAt.After(at):
@@ -37,15 +38,15 @@ func CalledAt(records []*v1alpha1.ActionRecord, action string) (at time.Time) {
 
 // Describe returns a sentence on how the record's last try ended.
 func Describe(r *v1alpha1.ActionRecord) string {
-	what := "call"
-	end := "succeeded"
+	kind := "call"
+	outcome := "succeeded"
 	if r.UndoingSince != nil {
-		what = "undo"
+		kind = "undo"
 	}
 	if r.Failure != "" {
-		end = "fails: " + r.Failure
+		outcome = "fails: " + r.Failure
 	} else if r.Answer != "" {
-		end += ": " + r.Answer
+		outcome += ": " + r.Answer
 	}
-	return fmt.Sprintf("the %s of %s for %s %s", what, r.Need.Action, r.Pod, end)
+	return fmt.Sprintf("the %s of %s for %s %s", kind, r.Need.Action, r.Pod, outcome)
 }

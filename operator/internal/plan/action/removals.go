@@ -21,14 +21,14 @@ func WithRemovals(removed []v1alpha1.RemovedMember, records []v1alpha1.ActionRec
 }
 
 // StillRemoved returns the list without the members whose pod has become available since their removal.
-func StillRemoved(removed []v1alpha1.RemovedMember, pods []v1alpha1.StatefulPod) (left []v1alpha1.RemovedMember) {
+func StillRemoved(removed []v1alpha1.RemovedMember, pods []v1alpha1.StatefulPod) (remaining []v1alpha1.RemovedMember) {
 	for _, m := range removed {
 		rejoined := slices.ContainsFunc(pods, func(p v1alpha1.StatefulPod) bool {
 			return p.Name == m.Pod && p.Status.Available && p.Status.Since != nil && m.Since.Before(p.Status.Since)
 		})
 		if !rejoined {
-			left = append(left, m)
+			remaining = append(remaining, m)
 		}
 	}
-	return left
+	return remaining
 }

@@ -136,18 +136,18 @@ var plannedCodes = []string{
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.
 func OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p Preview) Finding {
 	holds := p.lastingReasons()
-	if obstacleHolds(set, obstacle) {
+	if obstacleWouldLast(set, obstacle) {
 		holds = append(holds, obstacle)
 	}
 	failure := p.failureText()
-	fault := slices.IndexFunc(holds, func(r v1alpha1.Reason) bool { return !isPlanned(r) })
+	firstUnplanned := slices.IndexFunc(holds, func(r v1alpha1.Reason) bool { return !isPlanned(r) })
 	switch {
 	case p.Unsupported:
 		return Finding{Status: metav1.ConditionUnknown, Reason: reasonNoPreview, Message: "the set's ACM does not implement Preview"}
 	case failure != "":
 		return Finding{Status: metav1.ConditionUnknown, Reason: reasonNoAnswer, Message: "no answer from the ACM: " + failure}
-	case fault >= 0:
-		return heldFinding(reasonHeld, pod, holds[fault])
+	case firstUnplanned >= 0:
+		return heldFinding(reasonHeld, pod, holds[firstUnplanned])
 	case len(holds) > 0:
 		return heldFinding(reasonPlannedHold, pod, holds[0])
 	}
@@ -176,12 +176,16 @@ func (p Preview) failureText() string {
 func (p Preview) lastingReasons() []v1alpha1.Reason {
 	var planned, others []v1alpha1.Reason
 	unexplainedNeeds := p.Needs
+	const withoutNeed = false
+	hasNeed := p.Needs > 0
 	for _, r := range p.Reasons {
 		switch {
-		case acmrequest.PassesInHealthyDrain(r.Code, false):
+		case acmrequest.PassesInHealthyDrain(r.Code, withoutNeed):
 			// This reason ends by itself in a drain, even without a need.
-		case r.Code == "cloudnative_pg.primary": // a drain cordons the node, and CloudNativePG then switches over
-		case acmrequest.PassesInHealthyDrain(r.Code, p.Needs > 0):
+		case r.Code == "cloudnative_pg.primary":
+			// A drain cordons the node, and CloudNativePG then switches over.
+		case acmrequest.PassesInHealthyDrain(r.Code, hasNeed):
+			// This reason ends once its need is met, so it explains one of the needs.
 			unexplainedNeeds = p.Needs - 1
 		case isPlanned(r):
 			planned = append(planned, r)
@@ -196,8 +200,8 @@ func (p Preview) lastingReasons() []v1alpha1.Reason {
 	return append(planned, others...)
 }
 
-// obstacleHolds reports whether the operator's own obstacle would last.
-func obstacleHolds(set *v1alpha1.LiStatefulSet, r v1alpha1.Reason) bool {
+// obstacleWouldLast reports whether the operator's own obstacle would last in a drain. It is false if the reason has no code.
+func obstacleWouldLast(set *v1alpha1.LiStatefulSet, r v1alpha1.Reason) bool {
 	switch r.Code {
 	case "", acmrequest.CodePodBusy, acmrequest.CodeNodeTurn, acmrequest.CodeNodeOthers, acmrequest.CodeNoPlace:
 		return false // these only order the steps of a drain

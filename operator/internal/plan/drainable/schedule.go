@@ -63,7 +63,7 @@ func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 
 // checkPeriod numbers the periods of checkEvery, and returns the time until the next one. Each application has its own offset, which
 // spreads the checks evenly. Its sets share the offset, so that the ACM collects their facts once.
-func checkPeriod(set *v1alpha1.LiStatefulSet, now time.Time) (number int64, left time.Duration) {
+func checkPeriod(set *v1alpha1.LiStatefulSet, now time.Time) (number int64, remaining time.Duration) {
 	hash := fnv.New32a()
 	hash.Write([]byte(set.Namespace + "/" + set.ApplicationName()))
 	period := checkEvery.Milliseconds()
@@ -71,7 +71,8 @@ func checkPeriod(set *v1alpha1.LiStatefulSet, now time.Time) (number int64, left
 	return shifted / period, time.Duration(period-shifted%period) * time.Millisecond
 }
 
-// FirstDelay returns how long a new leader waits before it checks the set. It does not check all sets at once.
+// FirstDelay returns how long a new leader waits before it checks the set, so that it does not check all sets at once.
+// A set without the condition is checked at once.
 func FirstDelay(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
 	f := storedFinding(set)
 	if f == nil {
@@ -80,12 +81,13 @@ func FirstDelay(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
 	return f.nextCheck(set, now)
 }
 
+// nextCheck returns the delay until the next check: the rest of the period, or at most checkFaultEvery after a fault.
 func (f Finding) nextCheck(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
-	_, left := checkPeriod(set, now)
+	_, remaining := checkPeriod(set, now)
 	if f.Reason == reasonHeld || f.Reason == reasonNoAnswer {
-		return min(left, checkFaultEvery)
+		return min(remaining, checkFaultEvery)
 	}
-	return left
+	return remaining
 }
 
 // Suspicion is a finding that is not written until it has lasted for confirmFor. The zero value is none.

@@ -51,12 +51,12 @@ func Earliest(a, b time.Time) time.Time {
 // DeadlineOf returns the earliest deadline that the node's mark or one of its drainers enforces.
 // If none of them forces, it returns when the first drainer gives up.
 func (all Drainers) DeadlineOf(drain Drain) Deadline {
-	var first Deadline
+	var decisive Deadline
 	if mark := MarkOf(drain.Node); mark != nil && mark.Deadline != nil {
-		first = Deadline{At: mark.Deadline.Time, Forces: true}
+		decisive = Deadline{At: mark.Deadline.Time, Forces: true}
 	}
 	for _, d := range all.Emptying(drain.Node, drain.Evictors...) {
-		at := d.stopsWaiting(drain)
+		at := d.deadlineFor(drain)
 		if at.IsZero() {
 			continue
 		}
@@ -65,11 +65,11 @@ func (all Drainers) DeadlineOf(drain Drain) Deadline {
 		}
 		// A stored deadline comes back in whole seconds, and must compare equal.
 		next := Deadline{At: at.Truncate(time.Second), Forces: d.Forces, Drainer: d.Name}
-		if next.takesPrecedenceOver(first) {
-			first = next
+		if next.takesPrecedenceOver(decisive) {
+			decisive = next
 		}
 	}
-	return first
+	return decisive
 }
 
 // takesPrecedenceOver reports whether d counts instead of other: a forced deadline wins, and otherwise the earlier one.
@@ -88,8 +88,9 @@ func (all Drainers) DeletesEarly(name string) bool {
 	return slices.ContainsFunc(all, func(d Drainer) bool { return d.Name == name && d.Early })
 }
 
-// stopsWaiting returns the drainer's deadline for the whole node, or zero for never.
-func (d *Drainer) stopsWaiting(drain Drain) time.Time {
+// deadlineFor returns the drainer's deadline for the whole node, or zero for never. A time in the Node's label or annotation d.At
+// comes first. Otherwise the deadline is d.Wait after the drain began.
+func (d *Drainer) deadlineFor(drain Drain) time.Time {
 	n := drain.Node
 	text := cmp.Or(n.Labels[d.At], n.Annotations[d.At])
 	if seconds, err := strconv.ParseInt(text, 10, 34); err == nil { // a label cannot hold the colons of RFC 3339

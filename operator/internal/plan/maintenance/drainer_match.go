@@ -29,7 +29,7 @@ func (all Drainers) Emptying(n *corev1.Node, evictors ...string) Drainers {
 	return assumed
 }
 
-// AskToLeave reports whether a drainer's signal alone asks the pods to leave the node.
+// AskToLeave reports whether the node has the signal of a drainer with the option marks. The pods then leave without an eviction.
 func (all Drainers) AskToLeave(n *corev1.Node) bool {
 	return slices.ContainsFunc(all, func(d Drainer) bool { return d.Marks && d.isEmptying(n, nil) })
 }

@@ -58,6 +58,7 @@ func MarkOf(n *corev1.Node) *Mark {
 	return m
 }
 
+// readDeadline sets Deadline from the Node's annotation. An invalid time becomes the Problem, unless there is one already.
 func (m *Mark) readDeadline(n *corev1.Node) {
 	text, ok := n.Annotations[v1alpha1.AnnotationMaintenanceDeadline]
 	if !ok {
@@ -98,7 +99,7 @@ func hasTaint(n *corev1.Node, key string) bool {
 	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == key })
 }
 
-// closingTaints are ours, and those that Karpenter and cluster-autoscaler put on a node before they empty it. Any other taint may
+// closingTaints are the mark's taint, and those that Karpenter and cluster-autoscaler put on a node before they empty it. Any other taint may
 // be one that dedicates the node to the very pods that are to stay away.
 var closingTaints = []string{v1alpha1.AnnotationMaintenance, "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler"}
 

@@ -25,20 +25,20 @@ func awaitsOldDisk(s *v1alpha1.StatefulPod) bool {
 	return stoppedByRebuild && !s.Status.Available
 }
 
-// keptForRebuild returns why the node has to stay although a pod has left it: for a canceled rebuild, and for an active one.
+// rebuildReasons returns why the node has to stay although a pod has left it: for a canceled rebuild, and for an active one.
 // Each is empty if there is no such rebuild.
-func (h *NodeView) keptForRebuild() (canceled, active string) {
-	waiting, rebuilding := map[string]bool{}, map[string]bool{}
-	for i := range h.Rebuilding {
-		s := &h.Rebuilding[i]
+func (view *NodeView) rebuildReasons() (canceled, active string) {
+	awaitOldDisk, rebuilding := map[string]bool{}, map[string]bool{}
+	for i := range view.Rebuilding {
+		s := &view.Rebuilding[i]
 		if awaitsOldDisk(s) {
-			waiting[s.Namespace+"/"+s.Name] = true
+			awaitOldDisk[s.Namespace+"/"+s.Name] = true
 		} else {
 			rebuilding[s.Namespace+"/"+s.Name] = true
 		}
 	}
-	if len(waiting) > 0 {
-		canceled = formatReason(acmrequest.CodeMaintenanceInvalid, lowestName(waiting)+": its rebuild is canceled, so its data is on this node; "+
+	if len(awaitOldDisk) > 0 {
+		canceled = formatReason(acmrequest.CodeMaintenanceInvalid, lowestName(awaitOldDisk)+": its rebuild is canceled, so its data is on this node; "+
 			"remove the mark and make the node schedulable, or run kubectl assent rebuild for the pod")
 	}
 	if len(rebuilding) > 0 {

@@ -18,10 +18,10 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// NodeView is a Node with our objects on it. The planner does not change it.
+// NodeView is a Node with Assent's objects on it. The planner does not change it.
 type NodeView struct {
 	Node *corev1.Node
-	// Pods of ours that are bound to the node.
+	// Pods are those of Assent's sets that are bound to the node.
 	Pods []corev1.Pod
 	// StatefulPods that are or were last on it.
 	StatefulPods []v1alpha1.StatefulPod
@@ -42,23 +42,23 @@ func NeedsAnswer(n *corev1.Node) bool {
 }
 
 // ToAnswer returns the answer that the Node should carry, and whether it has to be written. There is none for a Node that nobody marked.
-func ToAnswer(h NodeView) (Answer, bool) {
-	if !NeedsAnswer(h.Node) {
+func ToAnswer(view NodeView) (Answer, bool) {
+	if !NeedsAnswer(view.Node) {
 		return Answer{}, false
 	}
-	before := AnswerOf(h.Node)
+	before := AnswerOf(view.Node)
 	var next Answer
-	if mark := MarkOf(h.Node); mark != nil {
-		next = h.answerWhileMarked(mark)
+	if mark := MarkOf(view.Node); mark != nil {
+		next = view.answerWhileMarked(mark)
 		next.RequestID = mark.RequestID
 	} else {
-		next = h.answerAfterMark()
-		next.RequestID = cmp.Or(h.Node.Annotations[v1alpha1.AnnotationMaintenanceID], before.RequestID)
+		next = view.answerAfterMark()
+		next.RequestID = cmp.Or(view.Node.Annotations[v1alpha1.AnnotationMaintenanceID], before.RequestID)
 	}
-	if next.SameAs(before) || onlyCountsDown(before, next, h.Now) {
+	if next.SameAs(before) || onlyCountsDown(before, next, view.Now) {
 		return *before, false
 	}
-	next.Since = metav1.NewTime(h.Now.UTC().Truncate(time.Second))
+	next.Since = metav1.NewTime(view.Now.UTC().Truncate(time.Second))
 	return next, true
 }
 
@@ -77,14 +77,14 @@ func onlyCountsDown(before *Answer, next Answer, now time.Time) bool {
 }
 
 // answerWhileMarked returns the answer for a Node that has a mark.
-func (h *NodeView) answerWhileMarked(mark *Mark) Answer {
-	remaining := h.remainingPods(mark.Mode == Permanent)
+func (view *NodeView) answerWhileMarked(mark *Mark) Answer {
+	remaining := view.remainingPods(mark.Mode == Permanent)
 	a := Answer{State: Waiting, Pods: len(remaining)}
-	denied, others := h.firstReasons(remaining)
-	cannotLeave, notClosed := h.guardedPodReasons(mark)
-	canceled, rebuilding := h.keptForRebuild()
+	denied, otherReason := view.firstReasons(remaining)
+	cannotLeave, notClosed := view.guardedPodReasons(mark)
+	canceled, rebuilding := view.rebuildReasons()
 	denied = cmp.Or(denied, cannotLeave, canceled)
-	others = cmp.Or(others, rebuilding, notClosed)
+	otherReason = cmp.Or(otherReason, rebuilding, notClosed)
 	switch {
 	case mark.Mode == "":
 		a.State = Denied
@@ -94,45 +94,45 @@ func (h *NodeView) answerWhileMarked(mark *Mark) Answer {
 		a.Reason = denied
 	case len(remaining) > 0 && mark.Problem != "":
 		a.Reason = formatReason(acmrequest.CodeMaintenanceInvalid, mark.Problem)
-	case len(remaining) > 0 && mark.Mode == Permanent && isUnreachable(h.Node) && !Lost(h.Node):
+	case len(remaining) > 0 && mark.Mode == Permanent && isUnreachable(view.Node) && !Lost(view.Node):
 		a.Reason = formatReason(acmrequest.CodeNodeUnproven, fmt.Sprintf("%s: may still be running on the unreachable node %s; if the machine is off for good, delete the Node, or taint it %s",
-			lowestName(remaining), h.Node.Name, corev1.TaintNodeOutOfService))
-	case len(remaining) > 0 && others != "":
-		a.Reason = others
+			lowestName(remaining), view.Node.Name, corev1.TaintNodeOutOfService))
+	case len(remaining) > 0 && otherReason != "":
+		a.Reason = otherReason
 	case len(remaining) > 0:
 		a.Reason = formatReason(acmrequest.CodeNotAsked, lowestName(remaining)+": no Operation has been created to move it yet")
-	case !isClosed(h.Node) && !Lost(h.Node):
+	case !isClosed(view.Node) && !Lost(view.Node):
 		a.Reason = formatReason(acmrequest.CodeMaintenanceSchedulable, "no pod that Assent protects is on the node, but new ones can still be scheduled there; "+
 			"cordon the node, or make the mark a taint: "+v1alpha1.AnnotationMaintenance+"="+mark.Mode+":NoSchedule")
 	default:
 		a.State = Clear
 	}
-	a.ByPolicy = slices.ContainsFunc(h.openInstances(), func(l openInstance) bool {
-		return len(l.status.Reasons) > 0 && acmrequest.ByPolicy(l.status.Reasons[0]) && waitreason.ForNode(l.op, l.status) == a.Reason
+	a.ByPolicy = slices.ContainsFunc(view.openInstances(), func(inst openInstance) bool {
+		return len(inst.status.Reasons) > 0 && acmrequest.ByPolicy(inst.status.Reasons[0]) && waitreason.ForNode(inst.op, inst.status) == a.Reason
 	})
 	return a
 }
 
 // guardedPodReasons returns why a guarded pod can never leave the node, and why one does not leave yet. Either may be empty.
-func (h *NodeView) guardedPodReasons(mark *Mark) (denied, notClosed string) {
-	bound := map[string]bool{}
+func (view *NodeView) guardedPodReasons(mark *Mark) (denied, notClosed string) {
+	cannotSwap := map[string]bool{}
 	ownerless := map[string]bool{}
-	all := map[string]bool{}
-	for i := range h.StatefulPods {
-		s := &h.StatefulPods[i]
+	guarded := map[string]bool{}
+	for i := range view.StatefulPods {
+		s := &view.StatefulPods[i]
 		if !workload.OfPod(s).Creates() {
-			all[s.Namespace+"/"+s.Name] = true
+			guarded[s.Namespace+"/"+s.Name] = true
 		}
 		if needsSwap(s, mark) {
-			bound[s.Namespace+"/"+s.Name] = true
+			cannotSwap[s.Namespace+"/"+s.Name] = true
 		}
 	}
-	if len(bound) > 0 {
-		denied = formatReason(acmrequest.CodeMaintenanceInvalid, lowestName(bound)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
+	if len(cannotSwap) > 0 {
+		denied = formatReason(acmrequest.CodeMaintenanceInvalid, lowestName(cannotSwap)+": its volumes are on this node, and a guarded pod cannot be swapped; "+
 			"move its data yourself, or run kubectl assent take-over on its StatefulSet")
 	}
-	for i := range h.Pods {
-		if pod := &h.Pods[i]; Ownerless(pod) && !statefulpod.Terminal(pod) {
+	for i := range view.Pods {
+		if pod := &view.Pods[i]; Ownerless(pod) && !statefulpod.Terminal(pod) {
 			ownerless[pod.Namespace+"/"+pod.Name] = true
 		}
 	}
@@ -141,28 +141,29 @@ func (h *NodeView) guardedPodReasons(mark *Mark) (denied, notClosed string) {
 			"move it yourself, or run kubectl drain --force"))
 	}
 	switch {
-	case len(all) == 0:
-	case !isClosed(h.Node):
-		notClosed = formatReason(acmrequest.CodeMaintenanceSchedulable, lowestName(all)+": its controller might put it back here; cordon the node")
+	case len(guarded) == 0:
+		// The node has no guarded pod.
+	case !isClosed(view.Node):
+		notClosed = formatReason(acmrequest.CodeMaintenanceSchedulable, lowestName(guarded)+": its controller might put it back here; cordon the node")
 	default:
-		notClosed = formatReason(acmrequest.CodeNotAsked, lowestName(all)+": no Operation has been created to move it yet. None will be if the pod tolerates "+
+		notClosed = formatReason(acmrequest.CodeNotAsked, lowestName(guarded)+": no Operation has been created to move it yet. None will be if the pod tolerates "+
 			"the cordon and the node's taints, since it would come straight back: add a NoSchedule taint that it does not tolerate, or narrow its tolerations")
 	}
 	return denied, notClosed
 }
 
 // answerAfterMark returns the answer for a Node whose mark was removed: Returned once all pods are back.
-func (h *NodeView) answerAfterMark() Answer {
+func (view *NodeView) answerAfterMark() Answer {
 	notBack := map[string]bool{}
-	for i := range h.StatefulPods {
-		s := &h.StatefulPods[i]
+	for i := range view.StatefulPods {
+		s := &view.StatefulPods[i]
 		g := s.Spec.Grant
 		if statefulpod.HasOpenGrant(s) && (g.Type == v1alpha1.Disrupt || g.Type == v1alpha1.SwapPods) {
 			notBack[s.Namespace+"/"+s.Name] = true
 		}
 	}
-	for _, l := range h.openInstances() {
-		notBack[l.podKey()] = true
+	for _, inst := range view.openInstances() {
+		notBack[inst.podKey()] = true
 	}
 	if len(notBack) == 0 {
 		return Answer{State: Returned}
@@ -172,10 +173,10 @@ func (h *NodeView) answerAfterMark() Answer {
 
 // remainingPods returns the pods that keep the node from being clear, as namespace/name. Those are the Pods that run there. With a permanent
 // mark, they are also the StatefulPods with data left there, and those whose move has not ended.
-func (h *NodeView) remainingPods(permanent bool) map[string]bool {
+func (view *NodeView) remainingPods(permanent bool) map[string]bool {
 	remaining := map[string]bool{}
-	for i := range h.Pods {
-		if p := &h.Pods[i]; p.Spec.NodeName == h.Node.Name && !statefulpod.Terminal(p) {
+	for i := range view.Pods {
+		if p := &view.Pods[i]; p.Spec.NodeName == view.Node.Name && !statefulpod.Terminal(p) {
 			remaining[p.Namespace+"/"+p.Name] = true
 		}
 	}
@@ -184,21 +185,21 @@ func (h *NodeView) remainingPods(permanent bool) map[string]bool {
 	}
 	// A guarded pod on a local disk runs nowhere else, so the node is clear of it once it has stopped.
 	onlyStops := map[string]bool{}
-	for i := range h.StatefulPods {
-		s := &h.StatefulPods[i]
+	for i := range view.StatefulPods {
+		s := &view.StatefulPods[i]
 		if CannotSwap(s) {
 			onlyStops[s.Namespace+"/"+s.Name] = true
 		} else {
 			remaining[s.Namespace+"/"+s.Name] = true
 		}
 	}
-	for _, l := range h.openInstances() {
-		if !onlyStops[l.podKey()] {
-			remaining[l.podKey()] = true
+	for _, inst := range view.openInstances() {
+		if !onlyStops[inst.podKey()] {
+			remaining[inst.podKey()] = true
 		}
 	}
-	for i := range h.Rebuilding {
-		remaining[h.Rebuilding[i].Namespace+"/"+h.Rebuilding[i].Name] = true
+	for i := range view.Rebuilding {
+		remaining[view.Rebuilding[i].Namespace+"/"+view.Rebuilding[i].Name] = true
 	}
 	return remaining
 }
@@ -209,15 +210,15 @@ type openInstance struct {
 	status *v1alpha1.InstanceStatus
 }
 
-func (l openInstance) podKey() string { return l.op.Namespace + "/" + l.status.Pod }
+func (inst openInstance) podKey() string { return inst.op.Namespace + "/" + inst.status.Pod }
 
 // openInstances returns the open instances of the node's disruptions and swaps, sorted by Operation and index.
-func (h *NodeView) openInstances() []openInstance {
+func (view *NodeView) openInstances() []openInstance {
 	var list []openInstance
-	for o := range h.Operations {
-		op := &h.Operations[o]
+	for o := range view.Operations {
+		op := &view.Operations[o]
 		movesPods := op.Spec.Type == v1alpha1.Disrupt || op.Spec.Type == v1alpha1.SwapPods
-		if op.Spec.Target.Node != h.Node.Name || !movesPods {
+		if op.Spec.Target.Node != view.Node.Name || !movesPods {
 			continue
 		}
 		for i := range op.Spec.Instances {
@@ -245,23 +246,24 @@ func statusOf(op *v1alpha1.Operation, i *v1alpha1.OperationInstance) *v1alpha1.I
 
 // firstReasons returns the first denial on the node, and the first other reason why a pod is still there. A step that is held
 // goes before one that waits for the node's turn, and that before a step in flight.
-func (h *NodeView) firstReasons(remaining map[string]bool) (denied, others string) {
-	underway, inLine := "", ""
-	for _, l := range h.openInstances() {
-		r := waitreason.ForNode(l.op, l.status)
+func (view *NodeView) firstReasons(remaining map[string]bool) (denied, otherReason string) {
+	underway, waitsForTurn := "", ""
+	for _, inst := range view.openInstances() {
+		reason := waitreason.ForNode(inst.op, inst.status)
 		switch {
-		case !remaining[l.podKey()]:
-		case l.status.State == v1alpha1.Denied:
-			denied = cmp.Or(denied, r)
-		case l.status.State.InFlight():
-			underway = cmp.Or(underway, r)
-		case len(l.status.Reasons) > 0 && slices.Contains([]string{acmrequest.CodeNodeTurn, acmrequest.CodeNodeOthers}, acmrequest.SystemCode(l.status.Reasons[0])):
-			inLine = cmp.Or(inLine, r)
+		case !remaining[inst.podKey()]:
+			// This pod does not keep the node from being clear.
+		case inst.status.State == v1alpha1.Denied:
+			denied = cmp.Or(denied, reason)
+		case inst.status.State.InFlight():
+			underway = cmp.Or(underway, reason)
+		case len(inst.status.Reasons) > 0 && slices.Contains([]string{acmrequest.CodeNodeTurn, acmrequest.CodeNodeOthers}, acmrequest.SystemCode(inst.status.Reasons[0])):
+			waitsForTurn = cmp.Or(waitsForTurn, reason)
 		default:
-			others = cmp.Or(others, r)
+			otherReason = cmp.Or(otherReason, reason)
 		}
 	}
-	return denied, cmp.Or(others, inLine, underway)
+	return denied, cmp.Or(otherReason, waitsForTurn, underway)
 }
 
 func formatReason(code, text string) string { return code + ": " + text }

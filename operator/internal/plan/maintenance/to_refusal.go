@@ -109,12 +109,12 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	}
 	answer := &Refusal{Text: waitreason.ForEviction(r.StatefulPod, op, instance)}
 	emptied := r.nodeIsBeingEmptied()
-	first := r.isFirstAttempt(last)
+	isFirstAttempt := r.isFirstAttempt(last)
 	// On a closed node a drain is under way, and will retry. Elsewhere a client may take a refusal for final and try the next pod,
 	// as the descheduler does.
-	answer.MayNotRetry = first && !emptied
-	answer.Tainted = first && emptied && !isClosed(r.Node) && MarkOf(r.Node) == nil
-	if first || r.isRecordOutdated(last, emptied) {
+	answer.MayNotRetry = isFirstAttempt && !emptied
+	answer.Tainted = isFirstAttempt && emptied && !isClosed(r.Node) && MarkOf(r.Node) == nil
+	if isFirstAttempt || r.isRecordOutdated(last, emptied) {
 		answer.Record = &Eviction{
 			PodUID:             string(p.UID),
 			Node:               p.Spec.NodeName,
@@ -146,8 +146,7 @@ func (r *EvictionRequest) isRecordOutdated(last *Eviction, emptied bool) bool {
 	return last.User == r.User && (last.Told || graceChanged)
 }
 
-// PendingEviction returns the caller's recorded eviction, if it has not lapsed and the caller has not been told its end. Otherwise it
-// returns nil.
+// PendingEviction returns the caller's recorded eviction, or nil if there is none, or it is Lapsed or Told.
 func (r *EvictionRequest) PendingEviction() *Eviction {
 	if r.StatefulPod == nil {
 		return nil
@@ -182,13 +181,13 @@ func (r *EvictionRequest) JustEvictedAnother(set []v1alpha1.StatefulPod) bool {
 // Without a UID, a retry and a new eviction look the same. So a client that gave up, and soon evicts the successor on an open node,
 // gets one false 404. A 429 instead would restart the pod for as long as a client retries.
 func (r *EvictionRequest) isRetryForPredecessor(last *Eviction) bool {
-	ago := r.Now.Sub(last.LastSeen)
+	sinceLastAttempt := r.Now.Sub(last.LastSeen)
 	switch {
-	case r.UID != "", last.Lapsed, last.Told, last.User != r.User, last.PodUID == string(r.Pod.UID), ago >= successorWindow:
+	case r.UID != "", last.Lapsed, last.Told, last.User != r.User, last.PodUID == string(r.Pod.UID), sinceLastAttempt >= successorWindow:
 		return false
 	case last.Node == r.Pod.Spec.NodeName:
 		// To an open node, or one whose cordon it tolerates, a pod may come straight back each time. Plain Kubernetes restarts it once.
-		return ago < retryWindow && r.Node != nil && last.Emptied == r.nodeIsBeingEmptied() && !repelsNewPod(r.Node, r.Pod.Spec.Tolerations)
+		return sinceLastAttempt < retryWindow && r.Node != nil && last.Emptied == r.nodeIsBeingEmptied() && !repelsNewPod(r.Node, r.Pod.Spec.Tolerations)
 	}
 	return r.Pod.Spec.NodeName == "" || (r.Node != nil && !r.nodeIsBeingEmptied())
 }

@@ -82,20 +82,20 @@ func ToRequests(b Block) Requests {
 			best[s.Spec.Index] = c
 		}
 	}
-	w := p.out
+	requests := p.out
 	for index, c := range best {
-		w.List = append(w.List, c.request)
+		requests.List = append(requests.List, c.request)
 		old := p.stored[index]
 		alreadyLost := old != nil && old.NodeGone && old.Node == c.request.Node && old.PodUID == c.request.PodUID
 		if c.request.NodeGone && !alreadyLost {
-			w.Lost = append(w.Lost, c.statefulPod)
+			requests.Lost = append(requests.Lost, c.statefulPod)
 		}
 	}
-	slices.SortFunc(w.List, func(x, y v1alpha1.MaintenanceWish) int { return cmp.Compare(x.Index, y.Index) })
-	slices.Sort(w.Lost)
-	slices.Sort(w.ExpiredEvictions)
-	w.Changed = !equality.Semantic.DeepEqual(w.List, b.Index.Spec.Maintenance)
-	return w
+	slices.SortFunc(requests.List, func(x, y v1alpha1.MaintenanceWish) int { return cmp.Compare(x.Index, y.Index) })
+	slices.Sort(requests.Lost)
+	slices.Sort(requests.ExpiredEvictions)
+	requests.Changed = !equality.Semantic.DeepEqual(requests.List, b.Index.Spec.Maintenance)
+	return requests
 }
 
 // planner derives one block's maintenance requests.
@@ -126,13 +126,14 @@ func (c candidate) winsOver(o candidate) bool {
 	return c.incarnation < o.incarnation
 }
 
-func requestStrength(w v1alpha1.MaintenanceWish) int {
+// requestStrength ranks requests: a lost node is the strongest, then a permanent move, then a temporary maintenance, then an eviction.
+func requestStrength(request v1alpha1.MaintenanceWish) int {
 	switch {
-	case w.NodeGone:
+	case request.NodeGone:
 		return 3
-	case w.Mode == Permanent:
+	case request.Mode == Permanent:
 		return 2
-	case w.Cause == v1alpha1.CauseMaintenance:
+	case request.Cause == v1alpha1.CauseMaintenance:
 		return 1
 	}
 	return 0
@@ -186,17 +187,17 @@ func (p *planner) candidateOf(s *v1alpha1.StatefulPod) (candidate, bool) {
 	if !statefulpod.Owned(s, pod) {
 		pod = nil
 	}
-	node, at := locateStatefulPod(s, pod)
-	evicted := p.requestFromEviction(s, pod, node)
-	if at == presenceAway {
+	node, podPresence := locateStatefulPod(s, pod)
+	fromEviction := p.requestFromEviction(s, pod, node)
+	if podPresence == presenceAway {
 		return candidate{}, false
 	}
-	request, ok := p.requestFromNode(s, node, at)
+	request, ok := p.requestFromNode(s, node, podPresence)
 	if !ok {
-		if evicted.Node == "" {
+		if fromEviction.Node == "" {
 			return candidate{}, false
 		}
-		request = evicted
+		request = fromEviction
 	}
 	request.Index = s.Spec.Index
 	request.Node = node
@@ -257,7 +258,7 @@ func (p *planner) podUIDOnNode(s *v1alpha1.StatefulPod, pod *corev1.Pod, node st
 
 // requestFromNode returns the request that follows from the node's state: its mark, its loss, or a drainer's signal. Without those, an
 // earlier request stays while a stopped pod waits for the node. The result is false if there is no request.
-func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, at presence) (v1alpha1.MaintenanceWish, bool) {
+func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, podPresence presence) (v1alpha1.MaintenanceWish, bool) {
 	n, known := p.Nodes[node]
 	if !known || Ownerless(p.Pods[s.Name]) {
 		return v1alpha1.MaintenanceWish{}, false
@@ -270,7 +271,7 @@ func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, at prese
 	if mark != nil {
 		request.RequestID, request.Deadline = mark.RequestID, mark.Deadline
 	}
-	announced := !Lost(n) && p.Drainers.AskToLeave(n)
+	drainerAsks := !Lost(n) && p.Drainers.AskToLeave(n)
 	switch {
 	case !workload.OfPod(s).Creates():
 		// There is no swap, and Kubernetes clears a lost node.
@@ -279,7 +280,7 @@ func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, at prese
 			return request, false
 		}
 		tolerations := p.tolerationsOf(s)
-		leavesForDrainer := announced && repelsNewPod(n, tolerations)
+		leavesForDrainer := drainerAsks && repelsNewPod(n, tolerations)
 		return request, leavesForDrainer || MarkStops(n, s, tolerations)
 	case Lost(n):
 		request.Cause = v1alpha1.CauseNodeLost
@@ -288,7 +289,7 @@ func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, at prese
 	case mark != nil && mark.Mode != "":
 		request.Mode = mark.Mode
 		return request, true
-	case announced:
+	case drainerAsks:
 		request.Mode = Temporary
 		return request, true
 	}
@@ -297,10 +298,10 @@ func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, at prese
 		return v1alpha1.MaintenanceWish{}, false
 	}
 	// A mark that cannot be read changes nothing. Without a mark, a stopped pod waits until its node is Ready and open.
-	waits := old.Mode == Temporary && at == presenceStopped && (!Ready(n) || p.isBeingEmptied(s, node))
+	waitsForNode := old.Mode == Temporary && podPresence == presenceStopped && (!Ready(n) || p.isBeingEmptied(s, node))
 	request = *old
 	request.NodeGone = false // a node's loss has to be proven in each reconcile
-	return request, mark != nil || waits
+	return request, mark != nil || waitsForNode
 }
 
 // needsSwap reports whether a guarded pod has to leave for good the only node that can use its volumes, although they are not known to be
@@ -310,7 +311,7 @@ func needsSwap(s *v1alpha1.StatefulPod, mark *Mark) bool {
 }
 
 // requestFromEviction returns the request that follows from a recorded eviction, or the zero value if there is none in effect. It adds an
-// expired record to p.out.
+// expired or unreadable record to p.out.ExpiredEvictions, and requeues for a record that is still to expire.
 func (p *planner) requestFromEviction(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) v1alpha1.MaintenanceWish {
 	e, err := EvictionOf(s)
 	if err == nil && e == nil {
@@ -355,6 +356,7 @@ func (p *planner) requeueNoLaterThan(at time.Time) {
 
 // evictionIsOver reports whether an eviction has ended: its Node is deleted, the pod was removed and may return to the node, another Pod has
 // replaced it, the drain was given up, or nobody retries anymore.
+// If only time can end it, evictionIsOver requeues for that moment.
 func (p *planner) evictionIsOver(e *Eviction, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	n, known := p.Nodes[e.Node]
 	if known && n == nil {
@@ -365,17 +367,17 @@ func (p *planner) evictionIsOver(e *Eviction, s *v1alpha1.StatefulPod, pod *core
 	ends := e.LastSeen.Add(evictionTTL)
 	switch {
 	case pod != nil && string(pod.UID) != e.PodUID:
-		return true
+		return true // another Pod has replaced it
 	case pod == nil && s.Spec.State != v1alpha1.Stopped:
-		return true
+		return true // it is gone, and is being recreated
 	case pod == nil && nodeAcceptsPod:
-		return true
+		return true // it is stopped, and may return to the node
 	case emptied:
-		return false
+		return false // the drain goes on, even without retries
 	case known && e.Emptied && pod != nil:
 		return true // the node was opened again before the pod was taken
 	case !p.Now.Before(ends):
-		return true
+		return true // nobody retries anymore
 	}
 	p.requeueNoLaterThan(ends)
 	return false

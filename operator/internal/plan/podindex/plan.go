@@ -116,29 +116,29 @@ func newLedger(in Input) *ledger {
 		l.reservations = append(l.reservations, *c.DeepCopy())
 	}
 	if l.sequence == 0 {
-		l.sequence = lastGranted(in)
+		l.sequence = highestGrantedSequence(in)
 	}
 	return l
 }
 
-// lastGranted returns the highest sequence number of the block's Operations that a grant names. Somebody may have deleted the PodIndex, and
+// highestGrantedSequence returns the highest sequence number of the block's Operations that a grant names. Somebody may have deleted the PodIndex, and
 // with it the ledger. A new Operation with an old name would then be mistaken for the one that has the grant.
-func lastGranted(in Input) int64 {
+func highestGrantedSequence(in Input) int64 {
 	var highest int64
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i].Spec
 		if s.Grant == nil || s.Index/v1alpha1.BlockSize != in.Index.Spec.Block {
 			continue
 		}
-		if n, err := numberOf(s.Grant.Operation); err == nil {
+		if n, err := sequenceNumberOf(s.Grant.Operation); err == nil {
 			highest = max(highest, n)
 		}
 	}
 	return highest
 }
 
-// numberOf returns the sequence number in an Operation's name.
-func numberOf(operation string) (int64, error) {
+// sequenceNumberOf returns the sequence number in an Operation's name.
+func sequenceNumberOf(operation string) (int64, error) {
 	return strconv.ParseInt(operation[strings.LastIndex(operation, "-")+1:], 10, 64)
 }
 
@@ -159,12 +159,12 @@ func (l *ledger) releaseEnded() {
 	kept := l.reservations[:0]
 	for _, c := range l.reservations {
 		ended := endedIndices(l.ops[c.Name])
-		all := true
+		allReleased := true
 		for i := range c.Instances {
 			c.Instances[i].Released = c.Instances[i].Released || ended[c.Instances[i].Index]
-			all = all && c.Instances[i].Released
+			allReleased = allReleased && c.Instances[i].Released
 		}
-		if all {
+		if allReleased {
 			l.dropped = true
 			continue
 		}
@@ -173,6 +173,7 @@ func (l *ledger) releaseEnded() {
 	l.reservations = kept
 }
 
+// endedIndices returns, by index, whether the Operation's instance has ended. The Operation may be nil.
 func endedIndices(op *v1alpha1.Operation) map[int32]bool {
 	ended := map[int32]bool{}
 	if op == nil {
@@ -184,7 +185,7 @@ func endedIndices(op *v1alpha1.Operation) map[int32]bool {
 	return ended
 }
 
-// isReserved reports whether a live reservation of the type has the index.
+// isReserved reports whether a live reservation of the type has the index. A rebuild's does not count; see hasRebuildReservation.
 func (l *ledger) isReserved(t v1alpha1.OperationType, index int32) bool {
 	return hasReservation(l.reservations, t, index)
 }

@@ -46,6 +46,7 @@ func (l *ledger) expiredOperations() ([]v1alpha1.Operation, time.Time) {
 	return expired, next
 }
 
+// completedAt returns when the Operation was completed, or when it was created if its status does not say.
 func completedAt(op *v1alpha1.Operation) time.Time {
 	if op.Status.CompletedAt != nil {
 		return op.Status.CompletedAt.Time
@@ -56,7 +57,7 @@ func completedAt(op *v1alpha1.Operation) time.Time {
 // hasDropped reports whether the stored ledger has given out the Operation's number and no longer lists it. A stale ledger does not have the
 // number yet.
 func (l *ledger) hasDropped(name string) bool {
-	sequence, err := numberOf(name)
+	sequence, err := sequenceNumberOf(name)
 	if err != nil || sequence > l.in.Index.Status.Sequence {
 		return false
 	}
@@ -65,11 +66,11 @@ func (l *ledger) hasDropped(name string) bool {
 
 // operationsWithOpenGrant returns the names of the Operations that an unfinished grant names.
 func (l *ledger) operationsWithOpenGrant() map[string]bool {
-	named := map[string]bool{}
+	operations := map[string]bool{}
 	for i := range l.in.StatefulPods {
 		if p := &l.in.StatefulPods[i]; statefulpod.HasOpenGrant(p) {
-			named[p.Spec.Grant.Operation] = true
+			operations[p.Spec.Grant.Operation] = true
 		}
 	}
-	return named
+	return operations
 }

@@ -14,28 +14,28 @@ import (
 // lost node. The pods of one node share an Operation. It returns the Operations' deadlines.
 func (l *ledger) addMaintenance(wanted map[operationKey][]v1alpha1.ClaimedInstance) map[operationKey]*metav1.Time {
 	deadlines := map[operationKey]*metav1.Time{}
-	for w := range l.in.Index.Spec.Maintenance {
-		request := &l.in.Index.Spec.Maintenance[w]
+	for n := range l.in.Index.Spec.Maintenance {
+		request := &l.in.Index.Spec.Maintenance[n]
 		s := l.statefulPodOnNode(request)
 		if s == nil || !l.isPresent(request.Index) || l.isReserved(v1alpha1.SwapPods, request.Index) {
 			continue
 		}
-		o := operationKey{kind: v1alpha1.Disrupt, cause: request.Cause, target: v1alpha1.Target{Node: request.Node}}
-		i := instanceOf(s)
+		key := operationKey{kind: v1alpha1.Disrupt, cause: request.Cause, target: v1alpha1.Target{Node: request.Node}}
+		instance := instanceOf(s)
 		switch {
 		case request.NodeGone && !s.Status.NodeLocal:
 			continue // its data is not lost with the node: its Pod is recreated on the same PVCs, without a second StatefulPod
 		case request.Mode == maintenance.Permanent || l.isSurplusOnNode(request):
-			o.kind = v1alpha1.SwapPods
-			o.target.Revision = l.replacementRevision(s)
-			i.Replacement = l.highestIncarnation(request.Index) + 1
+			key.kind = v1alpha1.SwapPods
+			key.target.Revision = l.replacementRevision(s)
+			instance.Replacement = l.highestIncarnation(request.Index) + 1
 		}
-		if l.isReserved(o.kind, request.Index) {
+		if l.isReserved(key.kind, request.Index) {
 			continue
 		}
-		wanted[o] = append(wanted[o], i)
-		if d := request.Deadline; d != nil && (deadlines[o] == nil || d.Before(deadlines[o])) {
-			deadlines[o] = d
+		wanted[key] = append(wanted[key], instance)
+		if d := request.Deadline; d != nil && (deadlines[key] == nil || d.Before(deadlines[key])) {
+			deadlines[key] = d
 		}
 	}
 	return deadlines

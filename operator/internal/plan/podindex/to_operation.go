@@ -28,31 +28,31 @@ type operationKey struct {
 func (l *ledger) reserveOperations() (waitsForOtherBlock bool) {
 	wanted := map[operationKey][]v1alpha1.ClaimedInstance{}
 	for _, e := range l.in.Index.Spec.Indices {
-		o, ok := l.neededOperation(e)
-		if ok && !l.isReserved(o.kind, e.Index) {
-			i := l.instanceAt(e.Index)
-			i.Canary = e.Canary
-			if o.kind == v1alpha1.ScaleOut && o.cause != v1alpha1.CauseRestore {
-				i.Incarnation = l.incarnationForScaleOut(e.Index)
+		key, ok := l.neededOperation(e)
+		if ok && !l.isReserved(key.kind, e.Index) {
+			instance := l.instanceAt(e.Index)
+			instance.Canary = e.Canary
+			if key.kind == v1alpha1.ScaleOut && key.cause != v1alpha1.CauseRestore {
+				instance.Incarnation = l.incarnationForScaleOut(e.Index)
 			}
-			wanted[o] = append(wanted[o], i)
+			wanted[key] = append(wanted[key], instance)
 		}
 	}
 	deadlines := l.addMaintenance(wanted)
 	l.addRebuilds(wanted)
-	index, ok, later := l.nextScaleIn()
+	index, ok, waitsForTurn := l.nextScaleIn()
 	if ok {
 		wanted[operationKey{kind: v1alpha1.ScaleIn, cause: v1alpha1.CauseEdit}] = []v1alpha1.ClaimedInstance{l.instanceAt(index)}
 	} else {
-		waitsForOtherBlock = later
+		waitsForOtherBlock = waitsForTurn
 	}
-	for _, o := range sortedKeys(wanted) {
+	for _, key := range sortedKeys(wanted) {
 		l.sequence++
-		instances := wanted[o]
+		instances := wanted[key]
 		slices.SortFunc(instances, func(a, b v1alpha1.ClaimedInstance) int { return cmp.Compare(a.Index, b.Index) })
 		l.newReservations = append(l.newReservations, v1alpha1.Claim{
-			Name: v1alpha1.OperationName(l.in.Index.Spec.Set, l.in.Index.Spec.Block, o.kind, l.sequence),
-			Type: o.kind, Cause: o.cause, Target: o.target, Deadline: deadlines[o], Instances: instances, Generation: l.in.Index.Generation,
+			Name: v1alpha1.OperationName(l.in.Index.Spec.Set, l.in.Index.Spec.Block, key.kind, l.sequence),
+			Type: key.kind, Cause: key.cause, Target: key.target, Deadline: deadlines[key], Instances: instances, Generation: l.in.Index.Generation,
 		})
 	}
 	l.reservations = append(l.reservations, l.newReservations...)
@@ -65,8 +65,7 @@ func (l *ledger) neededOperation(e v1alpha1.StagedIndex) (operationKey, bool) {
 	switch {
 	case e.Presence != v1alpha1.Present:
 		return operationKey{}, false
-	case !workload.Of(l.in.Set).Creates() && (pod == nil || pod.Spec.State == v1alpha1.Stopped || e.Revision == "" || e.Restart != statefulpod.WantedRestart(pod)):
-		// The workload's controller adds pods. A restart that differs from the pod's own comes from a PodIndex that lags.
+	case !workload.Of(l.in.Set).Creates() && guardedPodNeedsNoOperation(e, pod):
 		return operationKey{}, false
 	case pod != nil && needsRestore(pod) && (pod.Spec.Revision == e.Revision || l.isReserved(v1alpha1.SwapPods, e.Index)):
 		return operationKey{kind: v1alpha1.ScaleOut, cause: v1alpha1.CauseRestore, target: v1alpha1.Target{Revision: pod.Spec.Revision, Restart: pod.Spec.Restart}}, true
@@ -90,11 +89,22 @@ func (l *ledger) neededOperation(e v1alpha1.StagedIndex) (operationKey, bool) {
 	return operationKey{}, false
 }
 
+// guardedPodNeedsNoOperation reports whether an index of a guarded workload gets no Operation now. pod may be nil.
+func guardedPodNeedsNoOperation(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) bool {
+	if pod == nil || pod.Spec.State == v1alpha1.Stopped {
+		return true // the workload's controller adds pods
+	}
+	anyRevisionFits := e.Revision == ""
+	podIndexLags := e.Restart != statefulpod.WantedRestart(pod)
+	return anyRevisionFits || podIndexLags
+}
+
 // needsRestore reports whether the StatefulPod's Pod was removed without a grant, and comes back only with an approval.
 func needsRestore(pod *v1alpha1.StatefulPod) bool {
 	return pod.Spec.RestoreNeedsApproval && pod.Spec.State == v1alpha1.Running && meta.IsStatusConditionTrue(pod.Status.Conditions, v1alpha1.ConditionPodLost)
 }
 
+// deploymentCause returns why the pod differs from its PodIndex entry: a restart, a canary or a rollout.
 func deploymentCause(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
 	switch {
 	case pod.Spec.Revision == e.Revision:
@@ -107,16 +117,16 @@ func deploymentCause(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
 
 // nextScaleIn picks the set's next index to remove, if it is in this block; firstToRemove ranks the candidates. A set has one open
 // scale-in, unless its policy lets several pods prepare. A pod that is down may always join pods that are up, which may be
-// waiting for it to go. later is true if this block has a candidate whose turn has not come.
-func (l *ledger) nextScaleIn() (index int32, ok, later bool) {
-	var next, here *v1alpha1.StatefulPod
-	open := int32(0)
-	downOpen := false // an open scale-in is for a pod that is down
+// waiting for it to go. waitsForTurn is true if this block has a candidate whose turn has not come.
+func (l *ledger) nextScaleIn() (index int32, ok, waitsForTurn bool) {
+	var nextOfSet, nextOfBlock *v1alpha1.StatefulPod
+	openCount := int32(0)
+	removesDownPod := false
 	for i := range l.in.Blocks {
 		b := &l.in.Blocks[i]
 		reservations := b.Status.Claims
-		mine := b.Spec.Block == l.in.Index.Spec.Block
-		if mine {
+		isThisBlock := b.Spec.Block == l.in.Index.Spec.Block
+		if isThisBlock {
 			b = l.in.Index
 			reservations = l.reservations
 		}
@@ -124,29 +134,30 @@ func (l *ledger) nextScaleIn() (index int32, ok, later bool) {
 			pod := l.statefulPods[e.Index]
 			switch {
 			case hasReservation(reservations, v1alpha1.ScaleIn, e.Index):
-				open++
+				openCount++
 				if pod == nil || !pod.Status.Available {
-					downOpen = true
+					removesDownPod = true
 				}
 			case pod == nil, e.Presence != v1alpha1.Absent, hasReservation(reservations, v1alpha1.SwapPods, e.Index):
+				// The index is no candidate: it has no pod, is wanted, or is being swapped.
 			default:
-				next = l.firstToRemove(next, pod)
-				if mine {
-					here = l.firstToRemove(here, pod)
+				nextOfSet = l.firstToRemove(nextOfSet, pod)
+				if isThisBlock {
+					nextOfBlock = l.firstToRemove(nextOfBlock, pod)
 				}
 			}
 		}
 	}
-	if here == nil {
+	if nextOfBlock == nil {
 		return 0, false, false
 	}
-	if here != next || downOpen {
+	if nextOfBlock != nextOfSet || removesDownPod {
 		return 0, false, true
 	}
-	if open >= l.maxScaleIns() && here.Status.Available {
+	if openCount >= l.maxScaleIns() && nextOfBlock.Status.Available {
 		return 0, false, true
 	}
-	return here.Spec.Index, true, false
+	return nextOfBlock.Spec.Index, true, false
 }
 
 // maxScaleIns returns how many scale-ins may be open. That is one, unless the policy has allowed more in its answer about a scale-in that
@@ -161,20 +172,20 @@ func (l *ledger) maxScaleIns() int32 {
 	return limit
 }
 
-// firstToRemove picks the pod to remove first: the one that is down, else the one that spec.scaleIn names, else the higher
-// index.
+// firstToRemove returns the pod to remove first: the one that is down, else the one that spec.scaleIn names, else the higher
+// index. If a is nil, it returns b.
 func (l *ledger) firstToRemove(a, b *v1alpha1.StatefulPod) *v1alpha1.StatefulPod {
 	if a == nil {
 		return b
 	}
-	first := b.Spec.Index > a.Spec.Index
+	bGoesFirst := b.Spec.Index > a.Spec.Index
 	if l.isListedForScaleIn(a) != l.isListedForScaleIn(b) {
-		first = l.isListedForScaleIn(b)
+		bGoesFirst = l.isListedForScaleIn(b)
 	}
 	if a.Status.Available != b.Status.Available {
-		first = a.Status.Available
+		bGoesFirst = a.Status.Available
 	}
-	if first {
+	if bGoesFirst {
 		return b
 	}
 	return a
@@ -221,14 +232,14 @@ func (l *ledger) highestIncarnation(index int32) int32 {
 // index's data, unless the set does not reuse PVCs. It need not be the highest: a swap may have been called off, or have kept the
 // old PVCs.
 func (l *ledger) incarnationForScaleOut(index int32) int32 {
-	left := l.leftovers[index]
+	pvcs := l.leftovers[index]
 	switch {
 	case l.statefulPods[index] != nil:
 		return l.statefulPods[index].Spec.Incarnation
 	case !l.in.Set.ReusesClaims() && l.mayHaveExisted(index):
 		return l.highestIncarnation(index) + 1
-	case left.hasData:
-		return left.data
+	case pvcs.hasData:
+		return pvcs.data
 	}
 	return l.highestIncarnation(index)
 }
@@ -236,8 +247,8 @@ func (l *ledger) incarnationForScaleOut(index int32) int32 {
 // mayHaveExisted reports whether the index may ever have had a pod. If status.everAvailable cannot be parsed, it assumes so.
 func (l *ledger) mayHaveExisted(index int32) bool {
 	ranges, err := indexrange.Parse(l.in.Set.Status.EverAvailable)
-	_, left := l.leftovers[index]
-	return hasIncarnationEntry(l.in.Index, index) || left || err != nil ||
+	_, hasPVCs := l.leftovers[index]
+	return hasIncarnationEntry(l.in.Index, index) || hasPVCs || err != nil ||
 		slices.ContainsFunc(ranges, func(r indexrange.Range) bool { return r.First <= index && index <= r.Last })
 }
 
@@ -256,6 +267,7 @@ type leftBehind struct {
 	hasData bool
 }
 
+// leftoversByIndex returns what the PVCs show about each index. It ignores terminating PVCs.
 func leftoversByIndex(pvcs []corev1.PersistentVolumeClaim) map[int32]leftBehind {
 	all := map[int32]leftBehind{}
 	for i := range pvcs {
@@ -264,13 +276,13 @@ func leftoversByIndex(pvcs []corev1.PersistentVolumeClaim) map[int32]leftBehind 
 		if !ok || c.DeletionTimestamp != nil {
 			continue
 		}
-		left := all[index]
-		left.highest = max(left.highest, incarnation)
+		leftover := all[index]
+		leftover.highest = max(leftover.highest, incarnation)
 		if c.Annotations[v1alpha1.AnnotationFilling] == "" {
-			left.data = max(left.data, incarnation)
-			left.hasData = true
+			leftover.data = max(leftover.data, incarnation)
+			leftover.hasData = true
 		}
-		all[index] = left
+		all[index] = leftover
 	}
 	return all
 }

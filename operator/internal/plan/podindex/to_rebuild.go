@@ -15,7 +15,7 @@ func (l *ledger) addRebuilds(wanted map[operationKey][]v1alpha1.ClaimedInstance)
 	for _, e := range l.in.Index.Spec.Indices {
 		s := l.statefulPods[e.Index]
 		r := statefulpod.ActiveRebuild(s)
-		if r == nil || e.Presence != v1alpha1.Present || l.holdsRebuild(e.Index) {
+		if r == nil || e.Presence != v1alpha1.Present || l.hasRebuildReservation(e.Index) {
 			continue
 		}
 		if rebuild.IsRequested(r) || r.Started || !s.Status.Available {
@@ -24,8 +24,8 @@ func (l *ledger) addRebuilds(wanted map[operationKey][]v1alpha1.ClaimedInstance)
 	}
 }
 
-// holdsRebuild reports whether a rebuild's reservation has the index. It may exist beside that of a drain, whose pod may never return.
-func (l *ledger) holdsRebuild(index int32) bool {
+// hasRebuildReservation reports whether a rebuild's reservation has the index. It may exist beside that of a drain, whose pod may never return.
+func (l *ledger) hasRebuildReservation(index int32) bool {
 	return slices.ContainsFunc(l.reservations, func(c v1alpha1.Claim) bool {
 		return c.Cause == v1alpha1.CauseRebuild && reservesIndex(&c, index)
 	})

@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
+// toStatus returns the ledger to store. While the set is gone or being deleted, observedGeneration stays as it is.
 func (l *ledger) toStatus() v1alpha1.PodIndexStatus {
 	s := v1alpha1.PodIndexStatus{
 		ObservedGeneration: l.in.Index.Generation,
@@ -78,15 +79,15 @@ func (l *ledger) highestIncarnations() []v1alpha1.IndexIncarnation {
 			highest[index] = max(highest[index], pod.Spec.Incarnation)
 		}
 	}
-	for index, left := range l.leftovers {
-		if index/v1alpha1.BlockSize == l.in.Index.Spec.Block && left.highest > 0 {
-			highest[index] = max(highest[index], left.highest)
+	for index, leftover := range l.leftovers {
+		if index/v1alpha1.BlockSize == l.in.Index.Spec.Block && leftover.highest > 0 {
+			highest[index] = max(highest[index], leftover.highest)
 		}
 	}
 	var list []v1alpha1.IndexIncarnation
-	remember := l.in.Set != nil && !l.in.Set.ReusesClaims()
+	keepsNumberZero := l.in.Set != nil && !l.in.Set.ReusesClaims()
 	for index, incarnation := range highest {
-		if incarnation > 0 || remember {
+		if incarnation > 0 || keepsNumberZero {
 			list = append(list, v1alpha1.IndexIncarnation{Index: index, Incarnation: incarnation})
 		}
 	}

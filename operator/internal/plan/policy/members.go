@@ -61,28 +61,29 @@ type MemberCheck struct {
 
 // withoutSingleTimeouts returns a copy in which a member that has timed out once keeps its result of the last check. So one slow answer
 // neither makes a member silent nor hides a refusal.
-func (l MemberCheck) withoutSingleTimeouts() MemberCheck {
+func (mc MemberCheck) withoutSingleTimeouts() MemberCheck {
 	before := map[string]v1alpha1.PolicyMember{}
-	for _, m := range l.Before.Members {
+	for _, m := range mc.Before.Members {
 		before[m.Pod] = m
 	}
-	timeoutHidesProblem := slices.ContainsFunc(l.Members, func(m v1alpha1.PolicyMember) bool {
+	timeoutHidesProblem := slices.ContainsFunc(mc.Members, func(m v1alpha1.PolicyMember) bool {
 		return m.TimedOut && hasDefiniteProblem(before[m.Pod])
 	})
-	if timeoutHidesProblem && !slices.ContainsFunc(l.Members, hasDefiniteProblem) {
-		l.Advice = l.Before.Advice
-		l.Unseen = l.Before.Unseen
+	if timeoutHidesProblem && !slices.ContainsFunc(mc.Members, hasDefiniteProblem) {
+		mc.Advice = mc.Before.Advice
+		mc.Unseen = mc.Before.Unseen
 	}
-	l.Members = slices.Clone(l.Members)
-	for i, m := range l.Members {
+	mc.Members = slices.Clone(mc.Members)
+	for i, m := range mc.Members {
 		if was, known := before[m.Pod]; known && m.TimedOut && !was.TimedOut {
-			l.Members[i] = was
+			mc.Members[i] = was
 		}
 	}
-	slices.SortStableFunc(l.Members, definiteProblemsFirst)
-	return l
+	slices.SortStableFunc(mc.Members, definiteProblemsFirst)
+	return mc
 }
 
+// hasDefiniteProblem reports whether the member has a problem other than a time-out.
 func hasDefiniteProblem(m v1alpha1.PolicyMember) bool { return m.Message != "" && !m.TimedOut }
 
 // definiteProblemsFirst puts a definite problem before a time-out, and that before a member that is visible.
@@ -100,51 +101,53 @@ func definiteProblemsFirst(a, b v1alpha1.PolicyMember) int {
 }
 
 // visibilityProblem returns the reason and the message for the condition MembersVisible if that is False. Otherwise both are empty.
-func (l MemberCheck) visibilityProblem() (reason, message string) {
-	unseen := slices.DeleteFunc(slices.Clone(l.Members), func(m v1alpha1.PolicyMember) bool { return m.Visible })
+func (mc MemberCheck) visibilityProblem() (reason, message string) {
+	unseen := slices.DeleteFunc(slices.Clone(mc.Members), func(m v1alpha1.PolicyMember) bool { return m.Visible })
 	if len(unseen) > 0 {
-		return "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s; %s", len(unseen), len(l.Members), unseen[0].Pod, unseen[0].Message, l.Advice)
+		return "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s; %s", len(unseen), len(mc.Members), unseen[0].Pod, unseen[0].Message, mc.Advice)
 	}
-	message = l.membersOutsideMessage()
+	message = mc.membersOutsideMessage()
 	if message != "" {
 		return "MembersOutside", message
 	}
 	return "", ""
 }
 
-// Trouble returns the value of Troubled for the next check.
-func (l MemberCheck) Trouble() time.Time {
-	reason, _ := l.visibilityProblem()
+// Trouble returns since when every check, including this one, has found a problem. It is zero if this one has found none.
+// The caller passes it to the next check as Troubled.
+func (mc MemberCheck) Trouble() time.Time {
+	reason, _ := mc.visibilityProblem()
 	switch {
 	case reason == "":
 		return time.Time{}
-	case l.Troubled.IsZero():
-		return l.Now
+	case mc.Troubled.IsZero():
+		return mc.Now
 	}
-	return l.Troubled
+	return mc.Troubled
 }
 
-// problemIsUnconfirmed reports whether a problem is too recent to be reported.
-func (l MemberCheck) problemIsUnconfirmed() bool {
-	age := l.Now.Sub(l.Trouble())
-	return age < problemDelay || (l.Forbidden && age < forbiddenDelay)
+// problemIsUnconfirmed reports whether this check has found a problem that is too recent to be reported.
+func (mc MemberCheck) problemIsUnconfirmed() bool {
+	age := mc.Now.Sub(mc.Trouble())
+	return age < problemDelay || (mc.Forbidden && age < forbiddenDelay)
 }
 
-// Status returns the set's status after the check. pods are the set's own.
-func (l MemberCheck) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.LiStatefulSetStatus {
+// Status returns the set's status after the check. pods are the set's own. The status stays as it is if the ACM has not answered.
+// An existing condition MembersVisible also stays while no pod is Ready, or while a problem is unconfirmed.
+func (mc MemberCheck) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1alpha1.LiStatefulSetStatus {
 	s := set.Status
-	if l.Silent {
+	if mc.Silent {
 		return s
 	}
 	s.Conditions = slices.Clone(s.Conditions)
-	s.Secrets = l.secretsToGrant(s.Secrets, pods)
-	s.UnseenSince, s.DataAtRisk = l.nextUnseenState(&set.Status)
-	c := metav1.Condition{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(l.Now)}
-	steady := l.withoutSingleTimeouts()
-	c.Reason, c.Message = steady.visibilityProblem()
-	undecided := l.problemIsUnconfirmed() || len(l.Members) == 0
+	s.Secrets = mc.secretsToGrant(s.Secrets, pods)
+	s.UnseenSince, s.DataAtRisk = mc.nextUnseenState(&set.Status)
+	c := metav1.Condition{Type: v1alpha1.ConditionMembersVisible, Status: metav1.ConditionFalse, LastTransitionTime: metav1.NewTime(mc.Now)}
+	withoutTimeouts := mc.withoutSingleTimeouts()
+	c.Reason, c.Message = withoutTimeouts.visibilityProblem()
+	undecided := mc.problemIsUnconfirmed() || len(mc.Members) == 0
 	switch {
-	case !l.Asks:
+	case !mc.Asks:
 		meta.RemoveStatusCondition(&s.Conditions, c.Type)
 		s.SilentMembers = nil
 		s.Unseen = v1alpha1.Unseen{}
@@ -164,47 +167,47 @@ func (l MemberCheck) Status(set *v1alpha1.LiStatefulSet, pods []corev1.Pod) v1al
 	s.SilentMembers = nil
 	s.Unseen = v1alpha1.Unseen{}
 	if c.Status == metav1.ConditionFalse {
-		s.SilentMembers = steady.silentMembers(set.Name)
-		s.Unseen = steady.Unseen
+		s.SilentMembers = withoutTimeouts.silentMembers(set.Name)
+		s.Unseen = withoutTimeouts.Unseen
 	}
 	return s
 }
 
 // silentMembers returns the set's members that do not answer. If none answers, it returns nil: the login or the port is then more likely at
 // fault than the members.
-func (l MemberCheck) silentMembers(set string) []v1alpha1.PolicyMember {
-	own := slices.DeleteFunc(slices.Clone(l.Members), func(m v1alpha1.PolicyMember) bool { return l.SetOf[m.Pod] != set })
-	unseen := slices.DeleteFunc(slices.Clone(own), func(m v1alpha1.PolicyMember) bool { return m.Visible })
-	if len(unseen) == 0 || len(unseen) == len(own) {
+func (mc MemberCheck) silentMembers(set string) []v1alpha1.PolicyMember {
+	ofSet := slices.DeleteFunc(slices.Clone(mc.Members), func(m v1alpha1.PolicyMember) bool { return mc.SetOf[m.Pod] != set })
+	unseen := slices.DeleteFunc(slices.Clone(ofSet), func(m v1alpha1.PolicyMember) bool { return m.Visible })
+	if len(unseen) == 0 || len(unseen) == len(ofSet) {
 		return nil
 	}
 	return unseen[:min(len(unseen), maxSilent)]
 }
 
 // secretsToGrant returns the Secrets that the ACM may read. Of those that it asks for, it gets only the ones that a pod uses anyway, or that
-// it had before. The permission outlasts the restart of the only pod.
-func (l MemberCheck) secretsToGrant(before []string, pods []corev1.Pod) (names []string) {
-	for _, name := range l.Secrets {
+// it had before. If that leaves none while no member is Ready, it keeps the former ones, so that they outlast the restart of the only pod.
+func (mc MemberCheck) secretsToGrant(before []string, pods []corev1.Pod) (names []string) {
+	for _, name := range mc.Secrets {
 		if slices.Contains(before, name) || slices.ContainsFunc(pods, func(p corev1.Pod) bool { return connection.Uses(&p.Spec, name) }) {
 			names = append(names, name)
 		}
 	}
-	if len(names) == 0 && l.Asks && len(l.Members) == 0 {
+	if len(names) == 0 && mc.Asks && len(mc.Members) == 0 {
 		return before
 	}
 	return names[:min(len(names), maxSecrets)]
 }
 
 // Again returns the delay before the next check. Each check logs in to every member.
-func (l MemberCheck) Again() time.Duration {
+func (mc MemberCheck) Again() time.Duration {
 	switch {
-	case l.Silent:
+	case mc.Silent:
 		return 5 * time.Second
-	case !l.Asks:
+	case !mc.Asks:
 		return 2 * time.Minute
-	case l.problemIsUnconfirmed():
+	case mc.problemIsUnconfirmed():
 		return time.Second
-	case len(l.Members) == 0, !l.Trouble().IsZero():
+	case len(mc.Members) == 0, !mc.Trouble().IsZero():
 		return 5 * time.Second
 	}
 	return 30 * time.Second
@@ -212,10 +215,10 @@ func (l MemberCheck) Again() time.Duration {
 
 // membersOutsideMessage returns a message about members that run in a StatefulSet outside the application, or "". A member that fits no
 // StatefulSet of the namespace runs elsewhere, and is not reported.
-func (l MemberCheck) membersOutsideMessage() string {
+func (mc MemberCheck) membersOutsideMessage() string {
 	var own, others []metav1.PartialObjectMetadata
-	for _, s := range l.StatefulSets {
-		if slices.ContainsFunc(l.Sets, func(set v1alpha1.LiStatefulSet) bool { return set.Name == s.Name }) {
+	for _, s := range mc.StatefulSets {
+		if slices.ContainsFunc(mc.Sets, func(set v1alpha1.LiStatefulSet) bool { return set.Name == s.Name }) {
 			own = append(own, s)
 		} else {
 			others = append(others, s)
@@ -224,16 +227,16 @@ func (l MemberCheck) membersOutsideMessage() string {
 	byHostName := func(member string, s *metav1.PartialObjectMetadata) bool {
 		return setOfHost(member) == s.Name
 	}
-	// This is for members that are known by address or by id.
+	// A member that is known by address or by id is assumed to belong to another StatefulSet of the same chart.
 	byChart := func(member string, s *metav1.PartialObjectMetadata) bool {
 		return setOfHost(member) == "" && slices.ContainsFunc(own, func(o metav1.PartialObjectMetadata) bool { return sameChart(&o, s) })
 	}
 	for _, fits := range []func(string, *metav1.PartialObjectMetadata) bool{byHostName, byChart} {
 		for i := range others {
-			members := slices.DeleteFunc(slices.Clone(l.Outside), func(member string) bool { return !fits(member, &others[i]) })
+			members := slices.DeleteFunc(slices.Clone(mc.Outside), func(member string) bool { return !fits(member, &others[i]) })
 			if len(members) > 0 {
 				return fmt.Sprintf("StatefulSet %s is outside application %s, so nothing guards these members together with the others: %.300s; "+
-					"run: kubectl assent scan -n %s", others[i].Name, l.Sets[0].ApplicationName(), strings.Join(members, ", "), l.Sets[0].Namespace)
+					"run: kubectl assent scan -n %s", others[i].Name, mc.Sets[0].ApplicationName(), strings.Join(members, ", "), mc.Sets[0].Namespace)
 			}
 		}
 	}

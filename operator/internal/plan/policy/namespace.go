@@ -49,6 +49,7 @@ func TooMany(p *v1alpha1.Policy, stored []v1alpha1.Policy) string {
 		count, size>>10, maxPolicies, maxPolicyBytes>>10)
 }
 
+// sizeOf returns the bytes of the Policy's labels, annotations and spec as JSON.
 func sizeOf(p *v1alpha1.Policy) int {
 	raw, _ := json.Marshal([]any{p.Labels, p.Annotations, p.Spec}) //nolint:errcheck // it was decoded from JSON
 	return len(raw)

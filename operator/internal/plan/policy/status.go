@@ -26,7 +26,8 @@ type Report struct {
 	// Unsupported is true for an ACM that reads no Policies, such as an earlier release.
 	Unsupported bool
 	// Current is true if the ACM has tried to load this generation.
-	Current                  bool
+	Current bool
+	// Revision is that of the rules that decide; empty if none do. Problem is why this generation could not be loaded.
 	Revision, Problem, Floor string
 	// OutdatedTests names the tests that passed before an upgrade and fail now.
 	OutdatedTests string
@@ -77,8 +78,8 @@ func StoredDigest(p *v1alpha1.Policy) string {
 
 const reasonUnsupported = "Unsupported"
 
-// Unseen reports whether the ACM may not know of a new Policy yet. A failed report changes nothing about that.
-// Only an ACM that reads no Policies is not waited for.
+// Unseen reports whether the ACM may not have loaded a new Policy yet, because no current report about it is stored.
+// A failed report changes nothing about that. It is false if the ACM reads no Policies at all, since nobody should wait for that ACM.
 func Unseen(p *v1alpha1.Policy) bool {
 	ready := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.PolicyReady)
 	return p.Status.ObservedGeneration == 0 && (ready == nil || ready.Reason != reasonUnsupported)
@@ -87,7 +88,7 @@ func Unseen(p *v1alpha1.Policy) bool {
 // Status returns the Policy's status after a report. If the report is not current, the last known revision, floor and members stay.
 func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, now time.Time) v1alpha1.PolicyStatus {
 	s := *p.Status.DeepCopy()
-	set := func(kind string, status metav1.ConditionStatus, reason, message string) {
+	setCondition := func(kind string, status metav1.ConditionStatus, reason, message string) {
 		meta.SetStatusCondition(&s.Conditions, metav1.Condition{
 			Type: kind, Status: status, Reason: reason, Message: message, ObservedGeneration: p.Generation, LastTransitionTime: metav1.NewTime(now),
 		})
@@ -101,7 +102,7 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 			reason = "NoAnswer"
 		}
 		for _, kind := range []string{v1alpha1.PolicyReady, v1alpha1.PolicyMembersVisible} {
-			set(kind, metav1.ConditionUnknown, reason, cmp.Or(r.Silent, "the ACM is loading the rules"))
+			setCondition(kind, metav1.ConditionUnknown, reason, cmp.Or(r.Silent, "the ACM is loading the rules"))
 		}
 		return s
 	}
@@ -110,24 +111,24 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	s.Floor = r.Floor
 	switch {
 	case r.Problem == "" && p.Spec.Targets != nil && len(sets) == 0:
-		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "SelectsNothing", "spec.targets finds no StatefulSet and no pod that this Policy could decide for. "+
+		setCondition(v1alpha1.PolicyReady, metav1.ConditionFalse, "SelectsNothing", "spec.targets finds no StatefulSet and no pod that this Policy could decide for. "+
 			"A pod also needs the label of spec.applicationLabel, and Drains in spec.holds; see: kubectl get statefulsets,pods --show-labels -n "+p.Namespace)
 	case r.Problem == "" && r.OutdatedTests != "":
-		set(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides. Warning: "+r.OutdatedTests)
+		setCondition(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides. Warning: "+r.OutdatedTests)
 	case r.Problem == "":
-		set(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides")
+		setCondition(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides")
 	case r.Revision != "":
-		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "LastGoodDecides", r.Problem)
+		setCondition(v1alpha1.PolicyReady, metav1.ConditionFalse, "LastGoodDecides", r.Problem)
 	default:
-		set(v1alpha1.PolicyReady, metav1.ConditionFalse, "NothingDecides", r.Problem)
+		setCondition(v1alpha1.PolicyReady, metav1.ConditionFalse, "NothingDecides", r.Problem)
 	}
-	var all int
+	var total int
 	var unseen []v1alpha1.PolicyMember
 	s.Sets = nil
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
 		members := slices.SortedFunc(slices.Values(r.Members[name]), byProblemThenName)
 		for _, m := range members {
-			all++
+			total++
 			if !m.Visible {
 				unseen = append(unseen, m)
 			}
@@ -136,16 +137,16 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	}
 	switch {
 	case len(sets) == 0:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets", v1alpha1.LabelPolicy, p.Name))
-	case all == 0:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "the ACM connects to no member, since the sets have no pods or the Policy has no rules in force")
+		setCondition(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoSets", fmt.Sprintf("no set has the label %s=%s, or is selected by spec.targets", v1alpha1.LabelPolicy, p.Name))
+	case total == 0:
+		setCondition(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "NoneAsked", "the ACM connects to no member, since the sets have no pods or the Policy has no rules in force")
 	case len(unseen) > 0:
 		first := slices.MinFunc(unseen, definiteProblemsFirst)
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s", len(unseen), all, first.Pod, first.Message))
-	case all < wanted:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "PodsMissing", fmt.Sprintf("the ACM sees %d of %d members; the others have no pod, or are not guarded yet", all, wanted))
+		setCondition(v1alpha1.PolicyMembersVisible, metav1.ConditionFalse, "NotVisible", fmt.Sprintf("the ACM cannot see %d of %d members; %s: %s", len(unseen), total, first.Pod, first.Message))
+	case total < wanted:
+		setCondition(v1alpha1.PolicyMembersVisible, metav1.ConditionUnknown, "PodsMissing", fmt.Sprintf("the ACM sees %d of %d members; the others have no pod, or are not guarded yet", total, wanted))
 	default:
-		set(v1alpha1.PolicyMembersVisible, metav1.ConditionTrue, "Visible", fmt.Sprintf("the ACM sees %d of %d members", all, all))
+		setCondition(v1alpha1.PolicyMembersVisible, metav1.ConditionTrue, "Visible", fmt.Sprintf("the ACM sees %d of %d members", total, total))
 	}
 	return s
 }

@@ -8,5 +8,7 @@
 //     have an approval before the first pod stops.
 //   - A node that is held hands its ticket back, as long as none of its pods is down.
 //
+// A ticket is a node's place in that order (Turn.Ticket). A pod stays down if no other open node can take it (Pool.staysDown).
+//
 // Turns never allow anything: each pod still needs its approval and room under its caps. The state is an annotation on each Node.
 package turn

@@ -49,7 +49,7 @@ type waitingStep struct {
 	prepares bool
 }
 
-func (h *waitingStep) waitsForTurn() bool { return InLine(h.systemCode) }
+func (step *waitingStep) waitsForTurn() bool { return InLine(step.systemCode) }
 
 // InLine reports whether a step with that system code waits only for the order of nodes, or has no answer yet. It then blocks no node.
 func InLine(code string) bool {
@@ -75,20 +75,20 @@ func waitingStepsByPod(operations []v1alpha1.Operation) map[types.NamespacedName
 			}
 			r := s.Reasons[0]
 			key := types.NamespacedName{Namespace: op.Namespace, Name: s.Pod}
-			h := &waitingStep{
+			step := &waitingStep{
 				BlockingPod: BlockingPod{Namespace: op.Namespace, Set: op.Spec.Set, Pod: s.Pod, Code: r.Code},
 				systemCode:  acmrequest.SystemCode(r),
 				prepares:    len(s.Needs) > 0,
 			}
-			h.Final = s.State == v1alpha1.Denied || r.Kind == v1alpha1.KindFinal || slices.Contains(finalCodes, h.systemCode)
+			step.Final = s.State == v1alpha1.Denied || r.Kind == v1alpha1.KindFinal || slices.Contains(finalCodes, step.systemCode)
 			if op.Status.Since != nil {
-				h.since = op.Status.Since.Time
+				step.since = op.Status.Since.Time
 			}
 			// Updates come last: their reason counts only if the pod's disruption waits for them.
 			if op.Spec.Type == v1alpha1.Deployment {
-				byPod[key] = append(byPod[key], h)
+				byPod[key] = append(byPod[key], step)
 			} else {
-				byPod[key] = slices.Insert(byPod[key], 0, h)
+				byPod[key] = slices.Insert(byPod[key], 0, step)
 			}
 		}
 	}
@@ -98,10 +98,10 @@ func waitingStepsByPod(operations []v1alpha1.Operation) map[types.NamespacedName
 // decisiveStep returns the step that best explains why a pod waits, or nil if there is none. It prefers an approved step that waits for
 // other applications, and then one that does not just wait for another step of the pod.
 func decisiveStep(steps []*waitingStep) *waitingStep {
-	if at := slices.IndexFunc(steps, func(h *waitingStep) bool { return h.systemCode == acmrequest.CodeNodeOthers }); at >= 0 {
+	if at := slices.IndexFunc(steps, func(step *waitingStep) bool { return step.systemCode == acmrequest.CodeNodeOthers }); at >= 0 {
 		return steps[at]
 	}
-	if at := slices.IndexFunc(steps, func(h *waitingStep) bool { return h.systemCode != acmrequest.CodePodBusy }); at >= 0 {
+	if at := slices.IndexFunc(steps, func(step *waitingStep) bool { return step.systemCode != acmrequest.CodePodBusy }); at >= 0 {
 		return steps[at]
 	}
 	if len(steps) == 0 {
@@ -131,19 +131,18 @@ type indexKey struct {
 func (p *planner) drainOf(n *node) *drain {
 	d := &drain{node: n, stored: Of(n.Node)}
 	mark := maintenance.MarkOf(n.Node)
-	wanted := mark != nil && mark.Mode != ""
+	hasMarkOrRequest := mark != nil && mark.Mode != ""
 	for _, m := range n.members {
 		if r := p.requestOf(m); r != nil && r.Node == n.Name && r.Emptied {
-			wanted = true
+			hasMarkOrRequest = true
 		}
 	}
-	idle := !wanted && d.stored == nil
+	idle := !hasMarkOrRequest && d.stored == nil
 	if idle || maintenance.Lost(n.Node) {
 		return nil
 	}
 	p.classifyMembers(d)
-	lingers := d.stored != nil && maintenance.IsBeingEmptied(n.Node, nil) && (d.hasStoppedPod() || p.in.Now.Before(d.stored.Began.Add(evictionWindow)))
-	if !wanted && !lingers {
+	if !hasMarkOrRequest && !p.keepsTurnWithoutRequest(d) {
 		return nil
 	}
 	if d.stored != nil {
@@ -155,6 +154,16 @@ func (p *planner) drainOf(n *node) *drain {
 	return d
 }
 
+// keepsTurnWithoutRequest reports whether a node that is still being emptied keeps its stored turn: a pod is down because of the
+// drain, or further evictions are expected.
+func (p *planner) keepsTurnWithoutRequest(d *drain) bool {
+	if d.stored == nil || !maintenance.IsBeingEmptied(d.Node, nil) {
+		return false
+	}
+	return d.hasStoppedPod() || p.in.Now.Before(d.stored.Began.Add(evictionWindow))
+}
+
+// requestOf returns the maintenance request for the member's index, or nil.
 func (p *planner) requestOf(m *member) *v1alpha1.MaintenanceWish {
 	return p.requests[indexKey{m.Namespace, m.Spec.Set, m.Spec.Index}]
 }
@@ -178,7 +187,7 @@ func (p *planner) classifyMembers(d *drain) {
 
 // applicationOf returns the entry of the member's application, and adds it if it is missing.
 func (d *drain) applicationOf(m *member) *applicationOnNode {
-	at := slices.IndexFunc(d.applications, func(p *applicationOnNode) bool { return p.applicationCap == m.set.applicationCap })
+	at := slices.IndexFunc(d.applications, func(a *applicationOnNode) bool { return a.applicationCap == m.set.applicationCap })
 	if at < 0 {
 		at = len(d.applications)
 		d.applications = append(d.applications, &applicationOnNode{applicationCap: m.set.applicationCap})
@@ -186,23 +195,23 @@ func (d *drain) applicationOf(m *member) *applicationOnNode {
 	return d.applications[at]
 }
 
-// addStep records the step of one due pod. h is nil for a pod without an answer.
-func (p *applicationOnNode) addStep(h *waitingStep) {
+// addStep records the step of one due pod. step is nil for a pod without an answer.
+func (a *applicationOnNode) addStep(step *waitingStep) {
 	switch {
-	case h == nil:
-		p.inLine = true
-	case h.waitsForTurn():
-		p.inLine = true
-		if h.systemCode == acmrequest.CodeNodeOthers {
-			p.approved = true
+	case step == nil:
+		a.inLine = true
+	case step.waitsForTurn():
+		a.inLine = true
+		if step.systemCode == acmrequest.CodeNodeOthers {
+			a.approved = true
 		}
-	case p.blocker == nil || p.blocker.systemCode == acmrequest.CodeNodeDenied:
-		p.blocker = h
+	case a.blocker == nil || a.blocker.systemCode == acmrequest.CodeNodeDenied:
+		a.blocker = step
 	}
 }
 
 // blocksNode reports whether none of the application's pods could leave the node now, even in its turn.
-func (p *applicationOnNode) blocksNode() bool { return p.blocker != nil && !p.inLine }
+func (a *applicationOnNode) blocksNode() bool { return a.blocker != nil && !a.inLine }
 
 // hasStoppedPod reports whether a pod is down because of this drain.
 func (d *drain) hasStoppedPod() bool {

@@ -88,8 +88,8 @@ func Make(in Input) Plan {
 		if d := p.drainOf(n); d != nil {
 			p.drains = append(p.drains, d)
 			p.lastTicket = max(p.lastTicket, d.next.Ticket)
-			for _, part := range d.applications {
-				p.nodeCount[part.applicationCap]++
+			for _, application := range d.applications {
+				p.nodeCount[application.applicationCap]++
 			}
 		} else if metav1.HasAnnotation(n.ObjectMeta, v1alpha1.AnnotationTurn) {
 			plan.Writes = append(plan.Writes, Write{Node: n.Node})
@@ -148,6 +148,7 @@ func (p *planner) enterState(d *drain, state State) {
 func (p *planner) advanceState(d *drain) {
 	switch {
 	case d.hasStoppedPod() || len(d.due) == 0 || IsNear(d.next.GoesAt(), p.in.Now):
+		// There is nothing to wait for: a pod is down already, none is left, or the node is about to go anyway.
 		if d.next.State != Leaving {
 			p.enterState(d, Leaving)
 		}
@@ -190,7 +191,7 @@ func (p *planner) holdTimedOut(a *applicationOnNode, since time.Time) bool {
 
 // blocksOtherNodes reports whether all applications on a Leaving node have timed out, while one of them has other nodes to empty.
 func (p *planner) blocksOtherNodes(d *drain) bool {
-	others := false
+	hasOtherNodes := false
 	for _, a := range d.applications {
 		if !a.blocksNode() {
 			return false
@@ -199,9 +200,9 @@ func (p *planner) blocksOtherNodes(d *drain) bool {
 		if makesProgress || !p.holdTimedOut(a, laterOf(a.blocker.since, d.next.Since.Time)) {
 			return false
 		}
-		others = others || p.nodeCount[a.applicationCap] > 1
+		hasOtherNodes = hasOtherNodes || p.nodeCount[a.applicationCap] > 1
 	}
-	return others
+	return hasOtherNodes
 }
 
 func laterOf(a, b time.Time) time.Time {
@@ -215,8 +216,8 @@ func laterOf(a, b time.Time) time.Time {
 func (p *planner) reserveCaps(d *drain) {
 	need := demandOf(slices.Concat(d.due, d.gone))
 	p.used.addAll(need)
-	for b := range need {
-		p.lastUserOfCap[b] = d.Name
+	for c := range need {
+		p.lastUserOfCap[c] = d.Name
 		p.zones[d.zoneName()] = d.Name
 	}
 	for _, a := range d.applications {
@@ -226,12 +227,13 @@ func (p *planner) reserveCaps(d *drain) {
 
 // giveTickets gives tickets to the waiting nodes that fit. Nodes whose pods could leave at once come first. The others get theirs in a
 // second pass, so that their policies are asked and can give a reason.
+// A node gets none if all its applications block it, or if one does and a pod would stay down.
 func (p *planner) giveTickets(waiting []*drain) {
 	waiting = slices.DeleteFunc(waiting, func(d *drain) bool {
 		someBlock := slices.ContainsFunc(d.applications, (*applicationOnNode).blocksNode)
 		return (someBlock && p.hasPodThatStaysDown(d)) || d.allApplicationsBlock()
 	})
-	for _, atOnce := range []bool{true, false} {
+	for _, isFirstPass := range []bool{true, false} {
 		for _, d := range waiting {
 			if d.next.HasTicket() {
 				continue
@@ -239,7 +241,7 @@ func (p *planner) giveTickets(waiting []*drain) {
 			state := Leaving
 			if p.hasPodThatStaysDown(d) {
 				d.next.Behind = p.nodeToWaitFor(d)
-				if d.next.Behind != "" || (atOnce && !d.fitsAtOnce()) {
+				if d.next.Behind != "" || (isFirstPass && !d.fitsAtOnce()) {
 					continue
 				}
 				if len(d.applications) > 1 {
@@ -265,8 +267,8 @@ func (p *planner) hasPodThatStaysDown(d *drain) bool {
 func (p *planner) nodeToWaitFor(d *drain) string {
 	need := demandOf(d.due)
 	var nodes []string
-	for _, b := range need.exceededCaps(p.used) {
-		nodes = append(nodes, p.lastUserOfCap[b])
+	for _, c := range need.exceededCaps(p.used) {
+		nodes = append(nodes, p.lastUserOfCap[c])
 	}
 	for _, a := range d.applications {
 		if other := p.emptying[a.applicationCap]; other != "" {
@@ -274,7 +276,7 @@ func (p *planner) nodeToWaitFor(d *drain) string {
 		}
 	}
 	// More pods than a cap allows can leave only for another node, and one of its zone may be about to open.
-	if other := p.zones[d.zoneName()]; other != "" && need.tooLarge() {
+	if other := p.zones[d.zoneName()]; other != "" && need.exceedsACap() {
 		nodes = append(nodes, other)
 	}
 	switch {
@@ -291,10 +293,10 @@ func (d *drain) fitsAtOnce() bool {
 	running := slices.DeleteFunc(slices.Clone(d.due), (*member).isDown)
 	need := demandOf(running)
 	down := demand{}
-	for b := range need {
-		down[b] = b.down
+	for c := range need {
+		down[c] = c.down
 	}
-	return !need.tooLarge() && len(need.exceededCaps(down)) == 0
+	return !need.exceedsACap() && len(need.exceededCaps(down)) == 0
 }
 
 // fillPlan adds the writes, in the order of the tickets, and the waiting pods to the plan.
@@ -315,21 +317,23 @@ func (p *planner) fillPlan(plan *Plan) {
 	}
 }
 
-// listLeavingPods adds the drain's requested pods to the plan, and lists those that block the node in its turn.
+// listLeavingPods adds the drain's requested pods to the plan. It also adds pods that have blocked the node for a while to the
+// turn's Holders, at most one of each application.
 func (p *planner) listLeavingPods(plan *Plan, d *drain) {
-	named := map[*podCap]bool{}
+	isListed := map[*podCap]bool{}
 	for _, m := range d.requested {
-		asked := LeavingPod{BlockingPod{Namespace: m.Namespace, Set: m.Spec.Set, Pod: m.Name}, d.Name, m.pod.UID}
-		h := decisiveStep(p.waitingSteps[keyOf(m)])
-		if h != nil && !h.waitsForTurn() {
-			asked.BlockingPod = h.BlockingPod
+		leaving := LeavingPod{BlockingPod{Namespace: m.Namespace, Set: m.Spec.Set, Pod: m.Name}, d.Name, m.pod.UID}
+		step := decisiveStep(p.waitingSteps[keyOf(m)])
+		if step != nil && !step.waitsForTurn() {
+			leaving.BlockingPod = step.BlockingPod
 			// Near a deadline a blocking pod is listed at once: half of the time may be over in a minute.
-			lasts := !d.next.HasTicket() || IsNear(d.deadlineTime(), p.in.Now) || p.holdTimedOut(&applicationOnNode{applicationCap: m.set.applicationCap, blocker: h}, h.since)
-			if lasts && h.systemCode != acmrequest.CodeNodeDenied && !named[m.set.applicationCap] && len(d.next.Holders) < maxHolders {
-				named[m.set.applicationCap] = true
-				d.next.Holders = append(d.next.Holders, h.BlockingPod)
+			application := &applicationOnNode{applicationCap: m.set.applicationCap, blocker: step}
+			isWorthListing := !d.next.HasTicket() || IsNear(d.deadlineTime(), p.in.Now) || p.holdTimedOut(application, step.since)
+			if isWorthListing && step.systemCode != acmrequest.CodeNodeDenied && !isListed[m.set.applicationCap] && len(d.next.Holders) < maxHolders {
+				isListed[m.set.applicationCap] = true
+				d.next.Holders = append(d.next.Holders, step.BlockingPod)
 			}
 		}
-		plan.Leaving = append(plan.Leaving, asked)
+		plan.Leaving = append(plan.Leaving, leaving)
 	}
 }

@@ -114,6 +114,7 @@ func setsOf(all []v1alpha1.LiStatefulSet) map[types.NamespacedName]*set {
 	return sets
 }
 
+// addMembers puts each StatefulPod of the sets on the node that it is on or has left, and counts it in its caps.
 func (p *Pool) addMembers(in Input, sets map[types.NamespacedName]*set) {
 	pods := make(map[types.NamespacedName]*corev1.Pod, len(in.Pods))
 	for i := range in.Pods {
@@ -150,10 +151,10 @@ func (m *member) countInCaps() {
 	if !m.isDown() {
 		return
 	}
-	for _, b := range m.bothCaps() {
-		b.down++
+	for _, c := range m.bothCaps() {
+		c.down++
 		if m.isStoppedByGrant() {
-			b.moving++
+			c.moving++
 		}
 	}
 }
@@ -177,6 +178,7 @@ func (n *node) zoneName() string { return n.Labels[corev1.LabelTopologyZone] }
 
 func (m *member) bothCaps() [2]*podCap { return [2]*podCap{m.set.setCap, m.set.applicationCap} }
 
+// isDown reports whether a pod that has served at some time has left its node, or is not Ready.
 func (m *member) isDown() bool {
 	return hardcap.Served(m.StatefulPod) && (m.left || !statefulpod.Ready(m.pod))
 }
@@ -239,33 +241,33 @@ func demandOf(members []*member) demand {
 		if o := m.set.Spec.Disruption; o != nil && o.NodeGroup == v1alpha1.NodeGroupTogether && d[m.set.setCap] > 0 {
 			continue
 		}
-		for _, b := range m.bothCaps() {
-			d[b]++
+		for _, c := range m.bothCaps() {
+			d[c]++
 		}
 	}
 	return d
 }
 
 func (d demand) addAll(more demand) {
-	for b, n := range more {
-		d[b] += n
+	for c, n := range more {
+		d[c] += n
 	}
 }
 
 // exceededCaps returns the caps that have no room for d beside what is used. More pods than a cap allows need the whole cap.
 func (d demand) exceededCaps(used demand) (caps []*podCap) {
-	for b, n := range d {
-		if used[b]+min(n, b.limit) > b.limit {
-			caps = append(caps, b)
+	for c, n := range d {
+		if used[c]+min(n, c.limit) > c.limit {
+			caps = append(caps, c)
 		}
 	}
 	return caps
 }
 
-// tooLarge reports whether d alone exceeds a cap.
-func (d demand) tooLarge() bool {
-	for b, n := range d {
-		if n > b.limit {
+// exceedsACap reports whether d alone exceeds a cap.
+func (d demand) exceedsACap() bool {
+	for c, n := range d {
+		if n > c.limit {
 			return true
 		}
 	}

@@ -92,8 +92,8 @@ func (t *Turn) WaitsFor() string {
 		return ""
 	}
 	var names []string
-	for _, h := range t.Holders {
-		names = append(names, fmt.Sprintf("%s/%s (%s)", h.Namespace, h.Pod, h.Code))
+	for _, pod := range t.Holders {
+		names = append(names, fmt.Sprintf("%s/%s (%s)", pod.Namespace, pod.Pod, pod.Code))
 	}
 	if len(names) == 0 && t.Behind != "" {
 		return "node " + t.Behind

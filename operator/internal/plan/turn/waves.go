@@ -15,7 +15,8 @@ import (
 )
 
 // Picker chooses the nodes of an upgrade that can be out together. Turns order only Assent's pods, so two drains of other pods
-// could each wait for the return of the other's node. The Picker does not let such nodes meet.
+// could each wait for the return of the other's node. The Picker does not take such nodes at the same time.
+// A node is out while the upgrade keeps it cordoned.
 type Picker struct {
 	*Pool
 	// Selected names all nodes of the upgrade's pool, also those that are done.
@@ -34,7 +35,8 @@ type Picker struct {
 	limits    map[*policyv1.PodDisruptionBudget]*podCap
 }
 
-// InOrder sorts the names of nodes for an upgrade: zone by zone, since applications spread over zones.
+// InOrder sorts the names of nodes for an upgrade: zone by zone, since applications spread over zones, and Alone last.
+// It drops the names of nodes that do not exist.
 func (p *Picker) InOrder(names []string) []string {
 	nodes := p.nodesNamed(names)
 	slices.SortFunc(nodes, func(a, b *node) int {
@@ -67,7 +69,8 @@ func (p *Picker) Pick(taken, pending []string, limit int) (picked []string) {
 	return picked
 }
 
-// canJoin reports whether the candidate can be out together with the nodes that are.
+// canJoin reports whether the candidate can be out together with the nodes that are. keepsZones is true if half of the
+// candidate's zone must stay open.
 func (p *Picker) canJoin(out []string, candidate *node, keepsZones bool) bool {
 	together := append(slices.Clone(out), candidate.Name)
 	if candidate.Name == p.Alone || !p.halfStaysOpen(together) {
@@ -118,19 +121,19 @@ func (p *Picker) guardedPodsFit(names []string, stranded map[types.NamespacedNam
 	used := demand{}
 	for _, n := range nodes {
 		var down []*member
-		crowdedOut := false
+		hasStrandedPod := false
 		for _, m := range n.members {
 			switch {
 			case p.staysDown(m, n, closed):
 				down = append(down, m)
 			case stranded[keyOf(m)]:
 				down = append(down, m)
-				crowdedOut = true
+				hasStrandedPod = true
 			}
 		}
 		need := demandOf(down)
 		// The operator does not know the nodes' capacity. It would stop the first of these pods, and the others would wait for that one.
-		if crowdedOut && need.tooLarge() {
+		if hasStrandedPod && need.exceedsACap() {
 			return false
 		}
 		need.addAll(p.demandOnPDBs(down))
@@ -151,15 +154,15 @@ func (p *Picker) demandOnPDBs(members []*member) demand {
 		}
 		for _, pdb := range p.pdbsOf(m.pod) {
 			if workload.SetOfPDB(pdb) != m.set.Name {
-				need[p.limitOf(pdb)]++
+				need[p.capOfPDB(pdb)]++
 			}
 		}
 	}
 	return need
 }
 
-// limitOf returns how many pods the PDB lets be down when all are healthy. It is at least one, as a cap is.
-func (p *Picker) limitOf(pdb *policyv1.PodDisruptionBudget) *podCap {
+// capOfPDB returns how many pods the PDB lets be down when all are healthy. It is at least one, as a cap is.
+func (p *Picker) capOfPDB(pdb *policyv1.PodDisruptionBudget) *podCap {
 	if p.limits == nil {
 		p.limits = map[*policyv1.PodDisruptionBudget]*podCap{}
 	}
@@ -192,6 +195,7 @@ func (p *Picker) unguardedPodsFit(out []string, candidate string, stranded map[t
 	return true
 }
 
+// evictionsOn counts, by PDB, the Ready unguarded pods that the drains of the nodes still have to evict.
 func (p *Picker) evictionsOn(nodes []string, stranded map[types.NamespacedName]bool) map[*policyv1.PodDisruptionBudget]evictions {
 	all := map[*policyv1.PodDisruptionBudget]evictions{}
 	for _, name := range nodes {
@@ -214,6 +218,7 @@ func (p *Picker) evictionsOn(nodes []string, stranded map[types.NamespacedName]b
 	return all
 }
 
+// pdbsOf returns the PDBs that select the pod, and caches them.
 func (p *Picker) pdbsOf(pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
 	pdbs, known := p.selecting[pod]
 	if known {
@@ -277,7 +282,7 @@ type Load struct {
 	Cap int32
 }
 
-// Rounds returns in how many rounds so many pods of the set can go down, under its cap.
+// Rounds returns how many rounds it takes until that number of the set's pods has gone down, under its cap.
 func (l Load) Rounds(pods int32) int { return int((pods + l.Cap - 1) / l.Cap) }
 
 // Loads returns the Load of each set with pods on the nodes. The nodes count as closed one at a time.

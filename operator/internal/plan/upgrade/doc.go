@@ -5,6 +5,9 @@
 //     A node is lacking if it is taken, not Ready, closed by somebody else, or deleted without a Ready successor.
 //   - Each node ends upgraded, or is named as left out. An upgrade succeeds only once all moved pods are back.
 //
+// A member is one node of the pool. The upgrade takes a node in order to upgrade it, and then closes it: it cordons and marks the node.
+// It opens the node by removing both. It gives a node back if it opens it before the command has begun.
+//
 // The State of an upgrade is on its Lease, because Nodes may be deleted. The caller stores a Plan's State before it carries out
 // the Plan's actions. So a run that has lost the Lease does nothing, and the next run finds every node that may have been touched.
 //

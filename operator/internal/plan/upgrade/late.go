@@ -15,6 +15,7 @@ type LateEffectWatch struct {
 	BootID string `json:"bootID,omitempty"`
 }
 
+// watchForLateEffect starts the watch for a node that is back, unless the node has rebooted since its command began.
 func (p *planner) watchForLateEffect(m *member) {
 	hasRebooted := m.node.Status.NodeInfo.BootID != m.BootID
 	if !hasRebooted {

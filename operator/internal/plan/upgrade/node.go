@@ -46,6 +46,7 @@ func (p *planner) advanceMember(m *member) {
 	}
 }
 
+// advanceEmptying closes a taken node, and then empties it. It gives the node back if the run has failed, or somebody has deleted or opened it.
 func (p *planner) advanceEmptying(m *member) {
 	closed := m.record.Stage.Taken()
 	switch {
@@ -90,6 +91,7 @@ func (p *planner) closeIfUnobstructed(m *member) {
 	}
 }
 
+// markMode returns the mode of the mark: permanent if the command replaces nodes, and otherwise temporary.
 func (p *planner) markMode() string {
 	if p.State.Replaces {
 		return maintenance.Permanent
@@ -97,6 +99,7 @@ func (p *planner) markMode() string {
 	return maintenance.Temporary
 }
 
+// closedNode returns the member's Node to write: cordoned, marked, and with a record of the member's stage.
 func (p *planner) closedNode(m *member) *corev1.Node {
 	return closedNode(m.node, m.record, m.Member, p.markMode())
 }
@@ -108,7 +111,8 @@ func (p *planner) giveBack(m *member, kind EventKind, text string) {
 	p.addEvent(m, kind, text)
 }
 
-// giveUp ends the attempt to empty a node.
+// giveUp ends the attempt to empty a node, and leaves the node out. If the command may have begun in an earlier run, the node
+// fails instead, and stays cordoned.
 func (p *planner) giveUp(m *member, waitsFor string) {
 	if m.Stage == Running {
 		p.failNode(m, fmt.Sprintf("the command for %s cannot run again: it waits for %s", m.Name, waitsFor))
@@ -130,7 +134,7 @@ func (p *planner) emptyAndStartCommand(m *member) {
 	}
 	pods, podsKnown := p.in.Pods[m.UID]
 	switch {
-	case m.job.Failure != "":
+	case m.job.Failure != "": // the job is the drain
 		p.failRun(m, fmt.Sprintf("the drain of %s: %s: %s", m.Name, m.job.Failure, m.job.LastLine))
 		p.stopJob(m)
 	case waitsFor == "" && podsKnown:
@@ -161,26 +165,28 @@ func operatorWaitsFor(m *member) (reason string, final bool) {
 	case a.State == maintenance.Clear:
 		return "", false
 	case a.State != maintenance.Denied && t.WaitsFor() != "":
-		return t.WaitsFor(), slices.ContainsFunc(t.Holders, func(h turn.BlockingPod) bool { return h.Final })
+		return t.WaitsFor(), slices.ContainsFunc(t.Holders, func(pod turn.BlockingPod) bool { return pod.Final })
 	case a.Reason == "":
 		return "Assent's pods", a.State == maintenance.Denied
 	}
 	return a.Reason, a.State == maintenance.Denied
 }
 
+// drainOrStartCommand drains the node again while pods are on it, and otherwise starts the command once commandWaitsFor allows it.
+// It gives up after maxDrains, or at the deadline.
 func (p *planner) drainOrStartCommand(m *member, pods []Pod) {
-	left := slices.Clone(pods)
+	remaining := slices.Clone(pods)
 	if m.job.Kind == Drain {
 		// A pod outlasts a successful drain only if the user has exempted it, as with --drain-flag=--pod-selector.
-		left = slices.DeleteFunc(left, func(pod Pod) bool {
+		remaining = slices.DeleteFunc(remaining, func(pod Pod) bool {
 			return slices.ContainsFunc(m.drained, func(before Pod) bool { return before.UID == pod.UID })
 		})
 	}
 	waitsFor := p.commandWaitsFor(m)
 	switch {
-	case len(left) > 0 && (m.drains >= maxDrains || p.timeLeft(m) <= 0):
-		p.giveUp(m, "the pod "+left[0].Name+", which is still on the node")
-	case len(left) > 0:
+	case len(remaining) > 0 && (m.drains >= maxDrains || p.timeLeft(m) <= 0):
+		p.giveUp(m, "the pod "+remaining[0].Name+", which is still on the node")
+	case len(remaining) > 0:
 		m.drains++
 		m.drained = pods
 		m.addOwners(pods)
@@ -235,6 +241,7 @@ func (p *planner) advanceRunning(m *member) {
 		p.enterStage(m, Emptying)
 		p.advanceEmptying(m)
 	case p.hasFailed():
+		// From here on, an earlier run may have begun the command. A run that has failed does not repeat it.
 		m.stuck = true
 		p.stopJob(m)
 	case !m.node.Spec.Unschedulable:
@@ -244,6 +251,7 @@ func (p *planner) advanceRunning(m *member) {
 	}
 }
 
+// advanceReturning waits until the node or its successor is back after the command, and fails the node at the deadline.
 func (p *planner) advanceReturning(m *member) {
 	var waitsFor string
 	switch {
@@ -271,6 +279,7 @@ func (p *planner) advanceReturning(m *member) {
 	p.reportWait(m, "waits "+waitsFor)
 }
 
+// markReturned moves a node that is back to Checking, or to Done if there is no check. Postponed nodes can be taken again then.
 func (p *planner) markReturned(m *member, text string) {
 	m.MarkID = ""
 	m.BootID = ""

@@ -200,6 +200,7 @@ func (m Memory) WithFailure(reason string) Memory {
 	return m
 }
 
+// joinMembers builds p.members from the State, the Nodes, the jobs and the Memory. It fails if a record cannot be read.
 func (p *planner) joinMembers() (err error) {
 	nodes := make(map[types.UID]*corev1.Node, len(p.in.Nodes))
 	for i := range p.in.Nodes {
@@ -222,6 +223,7 @@ func (p *planner) joinMembers() (err error) {
 	return nil
 }
 
+// enterStage moves the member to the stage, and restarts its deadline. A node that is no longer taken makes a Survey due at once.
 func (p *planner) enterStage(m *member, stage Stage) {
 	m.Stage = stage
 	m.since = p.in.Now
@@ -233,6 +235,7 @@ func (p *planner) enterStage(m *member, stage Stage) {
 	}
 }
 
+// timeLeft returns the time until the deadline of the member's stage. It is negative afterwards.
 func (p *planner) timeLeft(m *member) time.Duration { return p.in.Deadline - p.in.Now.Sub(m.since) }
 
 func (p *planner) addAction(m *member, a Action) {
@@ -277,8 +280,8 @@ func (p *planner) failNode(m *member, reason string) {
 	p.failRun(m, reason)
 }
 
-// listOf joins the first few items.
-func listOf(items []string) string {
+// joinFirstFew joins the first few items.
+func joinFirstFew(items []string) string {
 	const maxItems = 5
 	if len(items) > maxItems {
 		return fmt.Sprintf("%s and %d more", strings.Join(items[:maxItems], ", "), len(items)-maxItems)

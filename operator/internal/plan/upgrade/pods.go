@@ -43,6 +43,7 @@ func PodsOf(all []corev1.Pod) (pods []Pod) {
 // addOwners notes the controllers of those pods that are on the member's node.
 func (m *Member) addOwners(pods []Pod) { m.addOwnersOn(m.Name, pods) }
 
+// addOwnersOn notes the controllers of the pods on that node, and whether one of each controller's pods is Ready.
 func (m *Member) addOwnersOn(node string, pods []Pod) {
 	for _, pod := range pods {
 		if pod.Node != node || pod.Owner == "" {

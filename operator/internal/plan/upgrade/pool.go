@@ -24,8 +24,8 @@ const (
 	podsWithin = 10 * time.Minute
 )
 
-// defectOf returns why a node takes no pods, apart from a cordon; empty if there is no such reason. n is nil for a deleted Node.
-func defectOf(n *corev1.Node) string {
+// whyUnavailable returns why a node takes no pods, apart from a cordon; empty if there is no such reason. n is nil for a deleted Node.
+func whyUnavailable(n *corev1.Node) string {
 	switch {
 	case n == nil:
 		return "is deleted, and has no Ready successor"
@@ -42,9 +42,10 @@ func defectOf(n *corev1.Node) string {
 // lackingNodes describes each node that the pool lacks.
 func (p *planner) lackingNodes() (lacking []string) {
 	for _, m := range p.members {
-		defect := defectOf(m.node)
+		defect := whyUnavailable(m.node)
 		switch {
 		case m.Skipped:
+			// The node is not part of the pool anymore.
 		case defect != "":
 			lacking = append(lacking, m.Name+" "+defect)
 		case m.isTaken() || m.node.Spec.Unschedulable:
@@ -54,6 +55,7 @@ func (p *planner) lackingNodes() (lacking []string) {
 	return lacking
 }
 
+// maxLacking returns how many nodes the pool may lack: the lower of --max-nodes and turn.MaxLackingNodes.
 func (p *planner) maxLacking() int {
 	size := 0
 	for _, m := range p.members {
@@ -72,7 +74,7 @@ func (p *planner) adoptSuccessors() {
 	}
 	for i := range p.in.Nodes {
 		n := &p.in.Nodes[i]
-		if known[n.UID] || !p.in.Selector.Matches(labels.Set(n.Labels)) || defectOf(n) != "" || n.Spec.Unschedulable {
+		if known[n.UID] || !p.in.Selector.Matches(labels.Set(n.Labels)) || whyUnavailable(n) != "" || n.Spec.Unschedulable {
 			continue
 		}
 		if m := p.predecessorOf(n); m != nil {
@@ -97,6 +99,7 @@ func (p *planner) predecessorOf(n *corev1.Node) *member {
 	return nil
 }
 
+// replaceMember gives the member's place to the successor. The successor counts as back, unless the member is Done already.
 func (p *planner) replaceMember(m *member, successor *corev1.Node) {
 	text := "has replaced " + m.Name
 	if successor.Name == m.Name {
@@ -145,6 +148,7 @@ func (p *planner) advancePool() {
 	}
 }
 
+// inProgress reports whether a node is taken or being checked, and has neither failed nor been skipped.
 func (p *planner) inProgress() bool {
 	return slices.ContainsFunc(p.members, func(m *member) bool {
 		return !m.Skipped && !m.stuck && (m.Stage.Taken() || m.Stage == Checking)
@@ -158,7 +162,7 @@ func (p *planner) candidatesOf(waiting []*member) []*member {
 	for _, m := range waiting {
 		m.postponed = m.postponed && inProgress
 		switch {
-		case m.postponed || defectOf(m.node) != "":
+		case m.postponed || whyUnavailable(m.node) != "":
 			// The node is not a candidate now.
 		case m.setAside:
 			setAside = append(setAside, m)
@@ -172,29 +176,31 @@ func (p *planner) candidatesOf(waiting []*member) []*member {
 	return setAside
 }
 
+// takeNodes takes as many of the waiting nodes as the pool and the applications can spare. It first gives back a taken node
+// that an application holds, if a node that was not set aside can go instead.
 func (p *planner) takeNodes(waiting []*member) {
 	candidates := p.candidatesOf(waiting)
 	if len(candidates) > 0 && !candidates[0].setAside && p.setAsideHeldNode() {
 		return
 	}
 	lacking := p.lackingNodes()
-	free := p.maxLacking() - len(lacking)
-	if free == 0 {
+	freePlaces := p.maxLacking() - len(lacking)
+	if freePlaces == 0 {
 		// A node that somebody has cordoned is lacking already, so it needs no free place.
-		candidates = p.candidatesOf(slices.DeleteFunc(slices.Clone(waiting), isOpen))
-		free = 1
+		candidates = p.candidatesOf(slices.DeleteFunc(slices.Clone(waiting), isUncordoned))
+		freePlaces = 1
 	}
 	switch {
 	case slices.ContainsFunc(p.members, func(m *member) bool { return m.Stage == Checking && !m.Skipped }):
 		// No further node is taken until the user's check has succeeded.
-	case free < 0 || len(candidates) == 0:
-		p.waitOrLeaveOut(waiting, "the unavailable nodes of the pool ("+listOf(lacking)+"); --skip takes a node out of the pool")
-	case p.hasSurvey():
-		p.pickNodes(waiting, candidates, free)
+	case freePlaces < 0 || len(candidates) == 0:
+		p.waitOrLeaveOut(waiting, "the unavailable nodes of the pool ("+joinFirstFew(lacking)+"); --skip takes a node out of the pool")
+	case p.useOrRequestSurvey():
+		p.pickNodes(waiting, candidates, freePlaces)
 	}
 }
 
-func isOpen(m *member) bool { return m.node != nil && !m.node.Spec.Unschedulable }
+func isUncordoned(m *member) bool { return m.node != nil && !m.node.Spec.Unschedulable }
 
 // setAsideHeldNode gives back a node that an application has held for a while, and reports whether there was one.
 func (p *planner) setAsideHeldNode() bool {
@@ -207,7 +213,7 @@ func (p *planner) setAsideHeldNode() bool {
 			continue
 		}
 		// A node that has its turn and waits for a cap is on its way: the pods before it are moving.
-		held := slices.ContainsFunc(t.Holders, func(h turn.BlockingPod) bool { return !t.HasTicket() || h.Code != acmrequest.CodeCapFull })
+		held := slices.ContainsFunc(t.Holders, func(pod turn.BlockingPod) bool { return !t.HasTicket() || pod.Code != acmrequest.CodeCapFull })
 		if held {
 			m.setAside = true
 			p.giveBack(m, EventGivenBack, "is postponed: it waits for "+t.WaitsFor())
@@ -218,8 +224,9 @@ func (p *planner) setAsideHeldNode() bool {
 	return false
 }
 
-// hasSurvey reports whether the Input has a Survey. If not, it asks for one when that is due.
-func (p *planner) hasSurvey() bool {
+// useOrRequestSurvey reports whether the Input has a Survey, and then notes the orphaned pods that it shows.
+// If there is none, it asks for one when that is due.
+func (p *planner) useOrRequestSurvey() bool {
 	if p.in.Survey == nil {
 		p.NeedsSurvey = !p.in.Now.Before(p.Memory.surveyAt)
 		return false
@@ -246,9 +253,10 @@ func (p *planner) noteOrphanedPods(m *member) {
 	m.addOwnersOn(m.Predecessor, p.in.Survey.Pods)
 }
 
-func (p *planner) pickNodes(waiting, candidates []*member, free int) {
+// pickNodes takes up to freePlaces of the candidates, as the Survey picks them. It takes none while a moved pod has no node.
+func (p *planner) pickNodes(waiting, candidates []*member, freePlaces int) {
 	if pending := p.pendingPods(); len(pending) > 0 {
-		p.waitOrLeaveOut(waiting, "moved pods that are Pending or on a deleted node ("+listOf(pending)+")")
+		p.waitOrLeaveOut(waiting, "moved pods that are Pending or on a deleted node ("+joinFirstFew(pending)+")")
 		return
 	}
 	var names []string
@@ -256,11 +264,11 @@ func (p *planner) pickNodes(waiting, candidates []*member, free int) {
 		names = append(names, m.Name)
 	}
 	p.Memory.surveyAt = p.in.Now.Add(pickEvery)
-	picked := p.in.Survey.Pick(p.State.TakenNodes(), names, free)
+	picked := p.in.Survey.Pick(p.State.TakenNodes(), names, freePlaces)
 	for _, m := range candidates {
-		if free > 0 && slices.Contains(picked, m.Name) {
+		if freePlaces > 0 && slices.Contains(picked, m.Name) {
 			p.takeNode(m)
-			free--
+			freePlaces--
 		}
 	}
 	if !p.inProgress() {
@@ -287,6 +295,7 @@ func (p *planner) pendingPods() (names []string) {
 	return names
 }
 
+// takeNode moves the member to Emptying, and notes whose pods have to come back, and which of those were not Ready anyway.
 func (p *planner) takeNode(m *member) {
 	p.enterStage(m, Emptying)
 	m.MarkID = p.newMarkID()
@@ -302,7 +311,7 @@ func (p *planner) takeNode(m *member) {
 
 func (p *planner) newMarkID() string { return markPrefix + strconv.FormatInt(p.in.Now.UnixNano(), 36) }
 
-// idleFor returns how long the run has waited with no node in progress.
+// idleFor returns how long the run has waited with no node in progress. The first call starts that clock.
 func (p *planner) idleFor() time.Duration {
 	if p.Memory.idleSince.IsZero() {
 		p.Memory.idleSince = p.in.Now
@@ -326,23 +335,23 @@ func (p *planner) waitOrLeaveOut(waiting []*member, waitsFor string) {
 
 // awaitReturns ends the run once the upgraded nodes are Ready, and the pods that left them are back.
 func (p *planner) awaitReturns() {
-	if !p.hasSurvey() {
+	if !p.useOrRequestSurvey() {
 		return
 	}
-	over := true
+	allBack := true
 	for _, m := range p.members {
 		waitsFor, limit := p.missingAfterUpgrade(m)
 		if waitsFor == "" {
 			continue
 		}
-		over = false
+		allBack = false
 		if left := limit - p.idleFor(); left > 0 {
 			p.Events = append(p.Events, Event{Kind: EventWaiting, Node: m.Name, Text: waitsFor, Left: left, Routine: true})
 		} else {
 			p.failRun(m, fmt.Sprintf("%s is upgraded, but %s; to end without it, add --skip %[1]s", m.Name, waitsFor))
 		}
 	}
-	if over {
+	if allBack {
 		p.endRun()
 	}
 }
@@ -353,7 +362,7 @@ func (p *planner) missingAfterUpgrade(m *member) (text string, limit time.Durati
 		return "", 0
 	}
 	if m.node == nil || m.node.DeletionTimestamp != nil || !maintenance.Ready(m.node) {
-		return defectOf(m.node), p.in.Deadline
+		return whyUnavailable(m.node), p.in.Deadline
 	}
 	if a := ownAnswer(m.node); a != nil {
 		if a.Reason == "" {
@@ -367,6 +376,7 @@ func (p *planner) missingAfterUpgrade(m *member) (text string, limit time.Durati
 	return "", 0
 }
 
+// endRun sets the Result. The upgrade is finished if nothing has failed, and every node is Done or skipped.
 func (p *planner) endRun() {
 	p.Result = &Result{Failures: p.Memory.failures, LeftOut: map[string]string{}, Finished: !p.hasFailed()}
 	for _, m := range p.members {

@@ -153,7 +153,7 @@ func (s State) isResumedBy(r Request) (bool, error) {
 		return true, nil
 	}
 	if taken := s.TakenNodes(); len(taken) > 0 {
-		return false, fmt.Errorf("an earlier upgrade of these nodes %s, and has not finished %s; end it with --cancel, then start the new one", difference, listOf(taken))
+		return false, fmt.Errorf("an earlier upgrade of these nodes %s, and has not finished %s; end it with --cancel, then start the new one", difference, joinFirstFew(taken))
 	}
 	return false, nil
 }
@@ -188,6 +188,7 @@ func membersOf(selected []corev1.Node) (members []Member, resumed bool, err erro
 // ErrNoNodes means that a new upgrade would have no node.
 var ErrNoNodes = errors.New("no node has these labels")
 
+// skipNodes marks the named members as skipped, and stops waiting for their pods. It changes s.Members in place.
 func (s State) skipNodes(names []string) error {
 	for _, name := range names {
 		at := slices.IndexFunc(s.Members, func(m Member) bool { return m.Name == name })
