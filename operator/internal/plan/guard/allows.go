@@ -16,13 +16,13 @@ func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.S
 	if !known || !w.Asks() || w.Observed() || Suspended(standIn) || w.GetGeneration() != g.Generation {
 		return false
 	}
-	returns := slices.Contains(wanted, pod.Spec.Index)
+	isRecreated := slices.Contains(wanted, pod.Spec.Index)
 	if pod.Spec.State == v1alpha1.Stopped {
-		return !returns && !w.resolved.keepsData
+		return !isRecreated && !w.resolved.keepsData
 	}
 	// In a top-down update the StatefulSet's status determines the next revision, and it changes without an edit.
 	if s := w.statefulSet; s != nil && UpdatesTopDown(s) && present != nil {
-		return returns && nextRevision(s, pod.Spec.Index, oldPodCount(s, w.revisionOf(present))) == pod.Spec.Revision
+		return isRecreated && revisionAtCreation(s, pod.Spec.Index, oldPodCount(s, w.revisionOf(present))) == pod.Spec.Revision
 	}
-	return returns && !g.Updates(pod)
+	return isRecreated && !g.Updates(pod)
 }

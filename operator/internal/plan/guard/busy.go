@@ -82,7 +82,8 @@ var busyByDefault = map[string][]v1alpha1.OwnerStatus{
 	"scylla.scylladb.com":               {statusSign("upgrade.state", "PreHooks", "RolloutInit", "RolloutRun", "PostHooks")},
 }
 
-// addVeto writes why drains wait, and since when the owner is busy.
+// addVeto writes why drains wait, and since when the owner is busy. After vetoTTL it removes the veto, and keeps that time.
+// A final veto never expires.
 func addVeto(in Input, g *v1alpha1.Guards) {
 	g.Veto = in.Workload.veto
 	if g.Veto == nil || g.Veto.Kind == v1alpha1.KindFinal {
@@ -111,22 +112,22 @@ func (w *Workload) VetoesNearDeadline(standIn *v1alpha1.LiStatefulSet) bool {
 	return !IsBackup(w.veto) && w.Vetoes(standIn)
 }
 
-func groupOf(owner metav1.OwnerReference) string {
+func apiGroupOf(owner metav1.OwnerReference) string {
 	return schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).Group
 }
 
 // hasBusyDefaults reports whether busyByDefault covers the owner's API group.
 func hasBusyDefaults(owner metav1.OwnerReference) bool {
-	_, known := busyByDefault[groupOf(owner)]
+	_, known := busyByDefault[apiGroupOf(owner)]
 	return known
 }
 
-// vetoOfOwner returns why a drain waits for an owner, or nil. own is a Policy's spec.busyWhen, which replaces the defaults.
-func vetoOfOwner(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
+// vetoOfOwner returns why a drain waits for an owner, or nil. busyWhen is the Policy's, and replaces the defaults unless it is nil.
+func vetoOfOwner(o Owner, busyWhen []v1alpha1.OwnerStatus) *v1alpha1.Reason {
 	var veto *v1alpha1.Reason
 	for _, object := range o.Chain {
-		signs := own
-		if own == nil {
+		signs := busyWhen
+		if busyWhen == nil {
 			signs = busyByDefault[object.GroupVersionKind().Group]
 		}
 		for _, s := range signs {
@@ -134,14 +135,14 @@ func vetoOfOwner(o Owner, own []v1alpha1.OwnerStatus) *v1alpha1.Reason {
 		}
 	}
 	// A missing permission holds drains only if the Policy sets spec.busyWhen. The role of an earlier release must not hold any by itself.
-	if o.Forbidden != "" && len(own) > 0 {
+	if o.Forbidden != "" && len(busyWhen) > 0 {
 		return strongerVeto(veto, &v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
 			"Assent's operator may not read the status that the Policy's spec.busyWhen is about; the platform team can allow it to get %s", o.Forbidden)})
 	}
 	return veto
 }
 
-// vetoFor returns nil unless the object shows the sign.
+// vetoFor returns the veto for an owner whose status shows the sign, and otherwise nil.
 func vetoFor(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) *v1alpha1.Reason {
 	value := matchingValue(object, s)
 	if value == "" {
@@ -171,6 +172,7 @@ func matchingValue(object *unstructured.Unstructured, s v1alpha1.OwnerStatus) st
 	return ""
 }
 
+// parsePath parses a JSONPath into an owner's status. It rejects any other path.
 func parsePath(text string) (*jsonpath.JSONPath, error) {
 	// Braces would begin a template, and .. searches the whole status once for each time that it is written.
 	if !strings.HasPrefix(text, ".status.") || strings.ContainsAny(text, "{}") || strings.Contains(text, "..") {

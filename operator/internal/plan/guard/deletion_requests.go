@@ -67,7 +67,8 @@ func HasDeletionRequest(s v1alpha1.StatefulPod) bool {
 	return s.Annotations[v1alpha1.AnnotationDeletionWish] != ""
 }
 
-// expireDeletionRequests drops the deletion requests that were not repeated. The request for a surplus pod stays: the workload's spec repeats it.
+// expireDeletionRequests plans to drop the deletion requests that were not repeated within deletionRequestTTL, and requeues for the others.
+// The request for a surplus pod stays: the workload's spec repeats it.
 func expireDeletionRequests(in Input, members []member, p *Plan) {
 	var wanted []int32
 	for i := range in.StatefulPods {

@@ -207,24 +207,24 @@ func groupIndices(in Input, members []member) []int32 {
 		used[m.index] = true
 	}
 	indices := slices.Collect(maps.Keys(used))
-	var moved, others []int32
+	var withOpenGrant, others []int32
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
 		switch {
 		case used[s.Spec.Index]:
 			// A member has the index, so it is in indices already.
 		case statefulpod.HasOpenGrant(s):
-			moved = append(moved, s.Spec.Index)
+			withOpenGrant = append(withOpenGrant, s.Spec.Index)
 		default:
 			others = append(others, s.Spec.Index)
 		}
 	}
-	if len(indices)+len(moved) == 0 { // its owner has stopped all pods on purpose, so none is missing
+	if len(indices)+len(withOpenGrant) == 0 { // its owner has stopped all pods on purpose, so none is missing
 		return nil
 	}
-	slices.Sort(moved)
+	slices.Sort(withOpenGrant)
 	slices.Sort(others)
-	for _, index := range slices.Concat(moved, others) {
+	for _, index := range slices.Concat(withOpenGrant, others) {
 		used[index] = true
 		if len(indices) < int(in.Workload.replicas) {
 			indices = append(indices, index)

@@ -35,7 +35,7 @@ func ownerOf(o metav1.Object) *metav1.OwnerReference {
 	return nil
 }
 
-// Above returns the object's owner if that is worth reading (see Reads), and otherwise nil.
+// Above returns the object's owner if the controller has to read it (see Reads), and otherwise nil.
 func (w *Workload) Above(o metav1.Object) *metav1.OwnerReference {
 	if owner := ownerOf(o); owner != nil && w.Reads(*owner) {
 		return owner
@@ -43,7 +43,7 @@ func (w *Workload) Above(o metav1.Object) *metav1.OwnerReference {
 	return nil
 }
 
-// Reads reports whether an owner is worth reading: its status, or that of an owner above it, may show that it is busy.
+// Reads reports whether the controller has to read an owner: its status, or that of an owner above it, may show that it is busy.
 func (w *Workload) Reads(owner metav1.OwnerReference) bool {
 	usesDefaults := w.resolved.busyWhen == nil
 	if usesDefaults {
@@ -89,17 +89,17 @@ func (w *Workload) Learn(owners []Owner) {
 	}
 }
 
-// learnSize sets a group's size: the Policy's spec.size, or else the sum of its owners' replicas. It returns why the size is unknown, or
-// nil.
+// learnSize sets a group's size: the Policy's spec.size, or else the sum of its owners' replicas. It also fills w.owners.
+// It returns a veto if the size is unknown, and otherwise nil.
 func (w *Workload) learnSize(owners []Owner) *v1alpha1.Reason {
 	g := w.group
-	unknown := ""
+	whyUnknown := ""
 	hasPods := map[metav1.OwnerReference]bool{}
 	for i := range g.pods {
 		if owner := ownerOf(&g.pods[i]); owner != nil {
 			hasPods[*owner] = true
 		} else {
-			unknown = "pod " + g.pods[i].Name + " has no owner"
+			whyUnknown = "pod " + g.pods[i].Name + " has no owner"
 		}
 	}
 	var size int64
@@ -115,11 +115,11 @@ func (w *Workload) learnSize(owners []Owner) *v1alpha1.Reason {
 		case !hasPods[o.OwnerReference] && (scaledToZero || deleted):
 			continue // such as the ReplicaSet of an earlier rollout
 		case len(o.Chain) == 0 && o.Forbidden != "":
-			unknown = fmt.Sprintf("Assent's operator may not read %s; the platform team can allow it to get %s", name, o.Forbidden)
+			whyUnknown = fmt.Sprintf("Assent's operator may not read %s; the platform team can allow it to get %s", name, o.Forbidden)
 		case len(o.Chain) == 0:
-			unknown = name + " is gone"
+			whyUnknown = name + " is gone"
 		case !hasSize:
-			unknown = fmt.Sprintf("%s has none of the fields spec.%s", name, strings.Join(sizeFields, ", spec."))
+			whyUnknown = fmt.Sprintf("%s has none of the fields spec.%s", name, strings.Join(sizeFields, ", spec."))
 		}
 		size += pods
 		w.owners = append(w.owners, o.OwnerReference)
@@ -127,19 +127,19 @@ func (w *Workload) learnSize(owners []Owner) *v1alpha1.Reason {
 	switch {
 	case g.policy.Spec.Size > 0:
 		size = int64(g.policy.Spec.Size)
-		unknown = ""
+		whyUnknown = ""
 	case len(owners) > maxOwners:
-		unknown = fmt.Sprintf("its pods have more than %d owners", maxOwners)
+		whyUnknown = fmt.Sprintf("its pods have more than %d owners", maxOwners)
 	case size > maxGroupPods:
-		unknown = fmt.Sprintf("its owners want more than %d pods", maxGroupPods)
+		whyUnknown = fmt.Sprintf("its owners want more than %d pods", maxGroupPods)
 	}
-	if unknown == "" {
+	if whyUnknown == "" {
 		w.replicas = int32(size)
 		return nil
 	}
 	w.replicas = 0
 	return &v1alpha1.Reason{Code: acmrequest.CodeSizeUnknown, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
-		"the size of %s is unknown, so a missing pod would go unnoticed: %s; or write spec.size in Policy %s", w.GetName(), unknown, g.policy.Name)}
+		"the size of %s is unknown, so a missing pod would go unnoticed: %s; or write spec.size in Policy %s", w.GetName(), whyUnknown, g.policy.Name)}
 }
 
 // sizeFields are the fields of spec in which the common kinds state their number of pods. The field pods may be a list with an entry for

@@ -105,9 +105,9 @@ func (p *Plan) addsMembers() bool {
 
 func (p *Plan) recreatesPods() bool { return len(p.Clear)+len(p.Recreations) > 0 }
 
-func (p *Plan) requeueWithin(in time.Duration) {
-	if p.Again == 0 || in < p.Again {
-		p.Again = in
+func (p *Plan) requeueWithin(delay time.Duration) {
+	if p.Again == 0 || delay < p.Again {
+		p.Again = delay
 	}
 }
 
@@ -147,7 +147,7 @@ func planNextStep(in Input) Plan {
 		return Plan{} // its controller writes the status, which causes the next reconcile
 	}
 	if in.Suspended {
-		return whileSuspended(in, toMembers(in))
+		return planWhileSuspended(in, toMembers(in))
 	}
 	return planGuarded(in, toMembers(in))
 }
@@ -165,15 +165,15 @@ func NeedsProbes(in Input) bool {
 
 // planGuarded plans for a workload that is guarded. The stand-in comes first: everything else is derived from it.
 func planGuarded(in Input, members []member) Plan {
-	if gone := scaledInUnseen(in, members); len(gone) > 0 {
+	if gone := scaledInDuringOutage(in, members); len(gone) > 0 {
 		return Plan{Removed: gone, Again: podRetry}
 	}
 	var p Plan
 	expireDeletionRequests(in, members, &p)
 	p.Removed = scaledInByController(in, wantedIndices(in, members))
-	stopped, waits := stoppedMember(in, members)
+	stopped, mayDeleteLater := stoppedPodToDelete(in, members)
 	p.Stopped = stopped
-	if waits { // no watch announces the policy's answer
+	if mayDeleteLater { // no watch announces the policy's answer
 		p.requeueWithin(podRetry)
 	}
 	set := toStandIn(in, members)
@@ -189,16 +189,18 @@ func planGuarded(in Input, members []member) Plan {
 		return planLabelsOnly(in, members)
 	}
 	labelMembers(in, members, &p)
-	p.Detached = detachPVCs(in)
+	p.Detached = pvcsToDetach(in)
 	planRecreations(in, members, &p)
 	hasNewMember := slices.ContainsFunc(members, func(m member) bool { return m.isNew(in.Set) })
 	g := set.Spec.Guards
+	// A refusal stays on the stand-in for as long as there are labels or Pods to write.
 	g.Refused = cmp.Or(in.PodsRefused, g.Refused)
 	if !p.addsMembers() && !p.recreatesPods() {
 		g.Refused = ""
 	}
+	// AnnotationGuardedBy says that the guard is complete: all rules are in force, and every member has its labels and its StatefulPod.
 	switch {
-	case in.missingPart() != "":
+	case in.describeMissingPart() != "":
 		delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
 	case !p.addsMembers() && !hasNewMember:
 		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.AnnotationGuardedBy, set.Spec.Policy)
@@ -221,10 +223,10 @@ func planGuarded(in Input, members []member) Plan {
 }
 
 // MissesPart reports whether a probe has found an admission policy or the eviction webhook out of force.
-func (in *Input) MissesPart() bool { return in.missingPart() != "" }
+func (in *Input) MissesPart() bool { return in.describeMissingPart() != "" }
 
-// missingPart returns what the installation lacks to hold deletes, PVCs and evictions, or "".
-func (in *Input) missingPart() string {
+// describeMissingPart returns what the installation lacks to hold deletes, PVCs and evictions, or "".
+func (in *Input) describeMissingPart() string {
 	switch {
 	case in.Suspended:
 		return ""
@@ -241,7 +243,7 @@ func (in *Input) missingPart() string {
 // holdsPVCs reports whether the API server keeps Pods from owning their PVCs.
 func (in *Input) holdsPVCs() bool { return in.Hold != "" && !in.OldRules && !in.NoPolicyRules }
 
-// hadPolicy reports whether the workload is guarded by a policy that was found.
+// hadPolicy reports whether the stored stand-in says that its policy was found.
 func (in *Input) hadPolicy() bool { return in.Set.StandsIn() && in.Set.Spec.Guards.PolicyFound }
 
 // KnowsPolicy reports whether the policy that the workload names was found earlier, so that no ACM need be asked.

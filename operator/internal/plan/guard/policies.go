@@ -55,8 +55,8 @@ func (all Policies) ByNamespace() map[string]Policies {
 }
 
 // selectingSet returns the Policies that select the StatefulSet, in the order of their precedence: a new Policy never takes a set from one
-// that enforces. soFar names the Policy that has selected it until now, which keeps it despite a mistake in its selector.
-func (all Policies) selectingSet(o metav1.Object, soFar string) (found []*v1alpha1.Policy) {
+// that enforces. selectedBy names the Policy that has selected it until now, which keeps it despite a mistake in its selector.
+func (all Policies) selectingSet(o metav1.Object, selectedBy string) (found []*v1alpha1.Policy) {
 	if len(all) == 0 {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (all Policies) selectingSet(o metav1.Object, soFar string) (found []*v1alph
 	withName := labels.Merge(o.GetLabels(), labels.Set{v1alpha1.LabelStatefulSet: o.GetName()})
 	for i := range all {
 		selector, err := Targets(&all[i])
-		keepsDespiteError := err != nil && all[i].Name == soFar
+		keepsDespiteError := err != nil && all[i].Name == selectedBy
 		if selector.Matches(withName) || keepsDespiteError {
 			found = append(found, &all[i])
 		}
@@ -94,11 +94,11 @@ func (all Policies) findByName(name string) *v1alpha1.Policy {
 
 // onlyObserves reports whether a Policy has mode Observe and no floor under it. The floor belongs to the ACM, so a status of an earlier
 // generation is good enough. Until the Policy has a status, a set that is guarded stays guarded. It is false for a nil Policy.
-func onlyObserves(p *v1alpha1.Policy, guarded bool) bool {
+func onlyObserves(p *v1alpha1.Policy, alreadyGuarded bool) bool {
 	if p == nil || p.Spec.Mode != v1alpha1.PolicyObserve || p.Status.Floor != "" {
 		return false
 	}
-	return p.Status.ObservedGeneration > 0 || !guarded
+	return p.Status.ObservedGeneration > 0 || !alreadyGuarded
 }
 
 // Targeted reports whether the set stands in for a StatefulSet or for pods that a Policy selects. A nil set does not.

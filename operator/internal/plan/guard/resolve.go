@@ -47,9 +47,9 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	}
 	// A Policy's status only shows the floor of its own ACM.
 	if p != nil && w.Options().ACMName() == acmNameOf(p) {
-		guarded := standInHolds || (w.hasPolicyLabel() && !Observes(set))
+		alreadyGuarded := standInHolds || (w.hasPolicyLabel() && !Observes(set))
 		r.found = true
-		r.observed = onlyObserves(p, guarded)
+		r.observed = onlyObserves(p, alreadyGuarded)
 		if w.hasPolicyLabel() && partialHolds(p.Spec.Holds) != nil {
 			r.problem = fmt.Sprintf("the label %s holds all steps, whatever spec.holds of Policy %s says; remove the label, and let spec.targets select it", v1alpha1.LabelPolicy, p.Name)
 		}
@@ -77,15 +77,15 @@ func acmNameOf(p *v1alpha1.Policy) string {
 // resolveByTargets returns what follows from the Policy whose spec.targets selects the StatefulSet. It records that Policy for a labeled
 // StatefulSet too, so that its hold is already in place when an owner drops the label.
 func (w *Workload) resolveByTargets(policies Policies, set *v1alpha1.LiStatefulSet) (r resolution) {
-	soFar := ""
+	selectedBy := ""
 	if Targeted(set) && !IsGroup(set) {
-		soFar = set.Spec.Guards.TargetedBy
+		selectedBy = set.Spec.Guards.TargetedBy
 	}
-	all := policies.selectingSet(w, soFar)
-	if len(all) == 0 || w.GroupVersionKind() != StatefulSetKind {
+	selecting := policies.selectingSet(w, selectedBy)
+	if len(selecting) == 0 || w.GroupVersionKind() != StatefulSetKind {
 		return r
 	}
-	p := all[0]
+	p := selecting[0]
 	r.targetedBy = p.Name
 	if p.DeletionTimestamp == nil { // otherwise the garbage collector would remove the owner reference again
 		r.targetedUID = p.UID
@@ -107,8 +107,8 @@ func (w *Workload) resolveByTargets(policies Policies, set *v1alpha1.LiStatefulS
 	if _, err := Targets(p); err != nil {
 		r.keptByStandIn = true
 		r.problem = fmt.Sprintf("Policy %s has an invalid selector, so it keeps guarding this set but selects no new one: %v", p.Name, err)
-	} else if len(all) > 1 && !w.hasPolicyLabel() {
-		r.problem = fmt.Sprintf("Policies %s and %s both select it, and only %[1]s decides; narrow spec.targets of one", p.Name, all[1].Name)
+	} else if len(selecting) > 1 && !w.hasPolicyLabel() {
+		r.problem = fmt.Sprintf("Policies %s and %s both select it, and only %[1]s decides; narrow spec.targets of one", p.Name, selecting[1].Name)
 	}
 	return r
 }
@@ -191,8 +191,8 @@ func (w *Workload) readOptions(into *spec) (problems []string) {
 	return problems
 }
 
-// deletesData reports whether a StatefulSet's scale-in deletes PVCs.
-func deletesData(s *appsv1.StatefulSet) bool {
+// scaleInDeletesPVCs reports whether a StatefulSet's scale-in deletes PVCs.
+func scaleInDeletesPVCs(s *appsv1.StatefulSet) bool {
 	r := s.Spec.PersistentVolumeClaimRetentionPolicy
 	return r != nil && r.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType && len(s.Spec.VolumeClaimTemplates) > 0
 }
@@ -200,5 +200,5 @@ func deletesData(s *appsv1.StatefulSet) bool {
 // wouldLosePVCs reports whether Kubernetes might delete PVCs as soon as the guard ends. A new StatefulSet has not counted its pods yet.
 func (w *Workload) wouldLosePVCs() bool {
 	s := w.statefulSet
-	return s != nil && deletesData(s) && (!w.statusIsCurrent() || s.Status.Replicas > w.replicas)
+	return s != nil && scaleInDeletesPVCs(s) && (!w.statusIsCurrent() || s.Status.Replicas > w.replicas)
 }

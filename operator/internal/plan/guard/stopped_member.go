@@ -19,8 +19,9 @@ import (
 // reevaluationTime is how long a pod must have been unready. The step's reasons are about the unready pod by then.
 const reevaluationTime = 5 * time.Second
 
-// stoppedMember returns the one pod to delete now, or nil. waits is true if a pod may qualify later.
-func stoppedMember(in Input, members []member) (pod *corev1.Pod, waits bool) {
+// stoppedPodToDelete returns the one stopped pod to delete now, without an approval, or nil. mayDeleteLater is true if a pod is stopped for
+// a delete, even if it does not qualify yet.
+func stoppedPodToDelete(in Input, members []member) (pod *corev1.Pod, mayDeleteLater bool) {
 	if !Targeted(in.Set) || in.Workload.statefulSet == nil || in.Workload.Observed() || !in.Workload.HoldsBack(v1alpha1.HeldDeletes) ||
 		in.Set.Spec.Paused == v1alpha1.PausedAll {
 		return nil, false
@@ -29,13 +30,13 @@ func stoppedMember(in Input, members []member) (pod *corev1.Pod, waits bool) {
 		if !isStoppedForDelete(in, m) {
 			continue
 		}
-		waits = true
+		mayDeleteLater = true
 		reevaluated := in.Now.Sub(unreadySince(m.pod)) >= reevaluationTime
 		if reevaluated && onlyDeferred(in.Operations, m.pod.Name) && !anotherIsRestarting(in, members, m) {
 			return m.pod, true
 		}
 	}
-	return nil, waits
+	return nil, mayDeleteLater
 }
 
 // isStoppedForDelete reports whether the pod is not Ready, and a controller has just tried to delete it.

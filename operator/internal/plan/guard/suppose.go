@@ -31,7 +31,7 @@ func Suppose(standIn *v1alpha1.LiStatefulSet, live *appsv1.StatefulSet, edited *
 	return toStandIn(in, nil), UpdatesTopDown(s)
 }
 
-// revisionFor finds the revision that the controller would reuse for the StatefulSet's template.
+// revisionFor returns the revision that the controller would reuse for the StatefulSet's template, or else NextRevision.
 func revisionFor(s *appsv1.StatefulSet, history map[string][]byte) string {
 	for _, name := range slices.Sorted(maps.Keys(history)) {
 		var then appsv1.StatefulSet

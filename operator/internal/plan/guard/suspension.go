@@ -29,9 +29,9 @@ func Suspended(set *v1alpha1.LiStatefulSet) bool {
 // HoldsNothing reports whether the set is a stand-in whose pods Kubernetes alone handles.
 func HoldsNothing(set *v1alpha1.LiStatefulSet) bool { return Observes(set) || Suspended(set) }
 
-// whileSuspended plans for a guarded workload during a suspension. Unlike mode Observe, it keeps the stand-in and all labels as they
+// planWhileSuspended plans for a guarded workload during a suspension. Unlike mode Observe, it keeps the stand-in and all labels as they
 // are. So PVCs stay protected, undos stay recorded, and the API server holds the pods again at a resume, even without the operator.
-func whileSuspended(in Input, members []member) Plan {
+func planWhileSuspended(in Input, members []member) Plan {
 	in.Hold = suspendedHold(in)
 	set := toStandIn(in, members)
 	suspendStandIn(in, set)
@@ -43,19 +43,20 @@ func whileSuspended(in Input, members []member) Plan {
 		return p
 	}
 	p := planLabelsOnly(in, members)
-	p.Detached = detachPVCs(in)
+	p.Detached = pvcsToDetach(in)
 	// Without StatefulPods, the operator withdraws its Operations, undoes their preparations, and has nothing to act on.
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
 		switch {
 		case !metav1.IsControlledBy(s, in.Set):
+			// The StatefulPod belongs to an earlier set of this name, or to none.
 		case awaitsWithdrawal(in, s):
 			p.requeueWithin(podRetry)
 		default:
 			p.Removed = append(p.Removed, s)
 		}
 	}
-	wakeController(in, members, &p)
+	planControllerWakeUp(in, members, &p)
 	return p
 }
 
@@ -97,14 +98,14 @@ func awaitsWithdrawal(in Input, s *v1alpha1.StatefulPod) bool {
 	return false
 }
 
-// scaledInUnseen returns the StatefulPods of surplus pods that are gone, if the operator may have missed a suspension or an uninstall.
+// scaledInDuringOutage returns the StatefulPods of surplus pods that are gone, if the operator may have missed a suspension or an uninstall.
 // Kubernetes has then finished their scale-in. Otherwise they would count as lost before their approval, and be recreated.
-func scaledInUnseen(in Input, members []member) (gone []*v1alpha1.StatefulPod) {
+func scaledInDuringOutage(in Input, members []member) (gone []*v1alpha1.StatefulPod) {
 	if in.Set == nil || in.Workload.statefulSet == nil {
 		return nil
 	}
-	seen := in.Set.Annotations[v1alpha1.AnnotationBindings]
-	if seen == "" || in.Bindings == "" || seen == in.Bindings {
+	storedBindings := in.Set.Annotations[v1alpha1.AnnotationBindings]
+	if storedBindings == "" || in.Bindings == "" || storedBindings == in.Bindings {
 		return nil
 	}
 	for i := range in.StatefulPods {
@@ -117,9 +118,9 @@ func scaledInUnseen(in Input, members []member) (gone []*v1alpha1.StatefulPod) {
 	return gone
 }
 
-// wakeController annotates one Pod of a StatefulSet. After many refusals its controller backs off for up to 1000 s
+// planControllerWakeUp annotates one Pod of a StatefulSet. After many refusals its controller backs off for up to 1000 s
 // (DefaultTypedControllerRateLimiter in client-go), unless one of its Pods changes.
-func wakeController(in Input, members []member, p *Plan) {
+func planControllerWakeUp(in Input, members []member, p *Plan) {
 	if in.Workload.statefulSet == nil || len(members) == 0 || len(p.Pods) > 0 {
 		return
 	}
@@ -128,8 +129,8 @@ func wakeController(in Input, members []member, p *Plan) {
 	if slices.ContainsFunc(members, func(m member) bool { return m.pod.Annotations[v1alpha1.AnnotationAbandoned] == mark }) {
 		return
 	}
-	if left := since.Add(wakeDelay).Sub(in.Now); left > 0 {
-		p.requeueWithin(left)
+	if remaining := since.Add(wakeDelay).Sub(in.Now); remaining > 0 {
+		p.requeueWithin(remaining)
 		return
 	}
 	from := &members[0].pod.ObjectMeta
@@ -141,7 +142,7 @@ func wakeController(in Input, members []member, p *Plan) {
 // HeldForPVCs describes a scale-in that waits during a suspension, because config/guards/claims.yaml protects its PVCs. It is empty
 // if there is none. The StatefulSet may be nil.
 func HeldForPVCs(standIn *v1alpha1.LiStatefulSet, s *appsv1.StatefulSet) string {
-	if s == nil || !deletesData(s) || s.Status.Replicas <= ptr.Deref(s.Spec.Replicas, 1) {
+	if s == nil || !scaleInDeletesPVCs(s) || s.Status.Replicas <= ptr.Deref(s.Spec.Replicas, 1) {
 		return ""
 	}
 	if Observes(standIn) || !standIn.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) {

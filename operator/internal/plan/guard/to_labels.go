@@ -153,40 +153,41 @@ func toStatefulPod(set *v1alpha1.LiStatefulSet, m member, identity, podLabels ma
 	}
 }
 
-// planGuardEnd removes the stand-in and the guard's labels. If why is not empty, the workload may still have its label, so its Pods and PVCs
-// get LabelUnguarded, which frees them.
+// planGuardEnd removes the stand-in and the guard's labels. why is empty if the workload no longer asks for the guard.
+// Otherwise it says why the workload cannot be guarded. If the workload still has its label then, its Pods and PVCs get LabelUnguarded,
+// which frees them.
 func planGuardEnd(in Input, why string) Plan {
 	p := Plan{Remove: in.Set.StandsIn(), Ended: explainGuardEnd(in, why)}
-	var own map[string]string
+	var templateLabels map[string]string
 	if in.Workload != nil {
-		own = in.Workload.podLabels
+		templateLabels = in.Workload.podLabels
 	}
 	if why != "" {
 		p.NotGuarded = why + "; until then its pods are not guarded"
 		p.Again = problemRetry
 	}
-	freed := func(have map[string]string) map[string]string {
-		next := withoutGuardLabels(have, own)
+	freedLabels := func(have map[string]string) map[string]string {
+		next := withoutGuardLabels(have, templateLabels)
 		if why != "" && in.Workload.hasPolicyLabel() {
 			next[v1alpha1.LabelUnguarded] = in.Workload.GetLabels()[v1alpha1.LabelPolicy]
 		}
 		return next
 	}
 	for i := range in.PVCs {
-		p.PVCs = appendRelabel(p.PVCs, &in.PVCs[i].ObjectMeta, freed(in.PVCs[i].Labels))
+		p.PVCs = appendRelabel(p.PVCs, &in.PVCs[i].ObjectMeta, freedLabels(in.PVCs[i].Labels))
 	}
 	for i := range in.Pods {
-		p.Pods = appendRelabel(p.Pods, &in.Pods[i].ObjectMeta, freed(in.Pods[i].Labels))
+		p.Pods = appendRelabel(p.Pods, &in.Pods[i].ObjectMeta, freedLabels(in.Pods[i].Labels))
 	}
 	return p
 }
 
-// withoutGuardLabels returns the labels without the guard's. Those that the workload sets itself (own) stay: its selector may need them.
-func withoutGuardLabels(have, own map[string]string) map[string]string {
+// withoutGuardLabels returns the labels without the guard's. The workload's templateLabels stay: its selector may need them.
+func withoutGuardLabels(have, templateLabels map[string]string) map[string]string {
 	next := labels.Merge(have, nil)
 	delete(next, v1alpha1.LabelUnguarded)
 	for _, key := range ourLabels {
-		if _, stays := own[key]; !stays && have[v1alpha1.LabelGuard] != "" {
+		if _, stays := templateLabels[key]; !stays && have[v1alpha1.LabelGuard] != "" {
 			delete(next, key)
 		}
 	}

@@ -21,9 +21,10 @@ func isOwnPod(c *corev1.PersistentVolumeClaim) func(metav1.OwnerReference) bool 
 	return func(o metav1.OwnerReference) bool { return o.Kind == "Pod" && strings.HasSuffix(c.Name, "-"+o.Name) }
 }
 
-// detachPVCs removes Pods from the owners of their PVCs. The StatefulSet controller may have set those owners before
-// config/guards/claims.yaml prevented it. Without that rule it would set them again at once for a surplus pod.
-func detachPVCs(in Input) (list []Relabel) {
+// pvcsToDetach returns the changes that remove Pods from the owners of their PVCs. The StatefulSet controller may have set those owners before
+// config/guards/claims.yaml prevented it. Without that rule it would set them again at once for a surplus pod, so that pod's PVCs are skipped.
+// With whenDeleted Delete, a PVC that is left without an owner gets the StatefulSet instead.
+func pvcsToDetach(in Input) (list []Relabel) {
 	w := in.Workload
 	for i := range in.PVCs {
 		c := &in.PVCs[i]

@@ -46,11 +46,11 @@ func planRecreations(in Input, members []member, p *Plan) {
 	}
 	r := recreator{Input: in, plan: p, pods: map[int32]*corev1.Pod{}, statefulPods: map[int32]*v1alpha1.StatefulPod{}}
 	holdsScaleIns := w.HoldsBack(v1alpha1.HeldScaleIns)
-	surplus := false
+	holdsSurplusPod := false
 	for _, m := range members {
 		r.pods[m.index] = m.pod
 		if holdsScaleIns && !w.wantsOrdinal(m.index) && m.pod.DeletionTimestamp == nil {
-			surplus = true
+			holdsSurplusPod = true
 		}
 	}
 	for i := range in.StatefulPods {
@@ -65,7 +65,7 @@ func planRecreations(in Input, members []member, p *Plan) {
 		}
 	}
 	if w.statefulSet.Spec.PodManagementPolicy == appsv1.ParallelPodManagement {
-		r.planParallel(surplus)
+		r.planParallel(holdsSurplusPod)
 	} else {
 		r.planOrderedReady()
 	}
@@ -73,10 +73,11 @@ func planRecreations(in Input, members []member, p *Plan) {
 
 // planParallel handles podManagementPolicy Parallel. While a surplus pod is held, it creates all missing Pods: since Kubernetes 1.38 the
 // controller deletes surplus pods first, and gives up at our refusal.
-func (r *recreator) planParallel(surplus bool) {
+// Otherwise it only plans a dry run of the first missing Pod.
+func (r *recreator) planParallel(holdsSurplusPod bool) {
 	for _, i := range r.Workload.wantedOrdinals() {
-		if surplus {
-			r.planPod(Recreation{Index: i, Revision: nextRevision(r.Workload.statefulSet, i, 0)})
+		if holdsSurplusPod {
+			r.planPod(Recreation{Index: i, Revision: revisionAtCreation(r.Workload.statefulSet, i, 0)})
 		} else if r.pods[i] == nil {
 			r.planDryRun(i)
 			return
@@ -88,7 +89,7 @@ func (r *recreator) planParallel(surplus bool) {
 // go from the top down, so a bad one keeps no other pod from coming back. Ours go in the policy's order, so this creates the first
 // missing Pod above one that our update has left unready.
 func (r *recreator) planOrderedReady() {
-	stoppedByUs := false
+	blockedByOurUpdate := false
 	for _, i := range r.Workload.wantedOrdinals() {
 		pod := r.pods[i]
 		s := r.statefulPods[i]
@@ -96,11 +97,11 @@ func (r *recreator) planOrderedReady() {
 		case statefulpod.Ready(pod) && !statefulpod.Terminal(pod):
 			continue
 		case r.isStuckAfterUpdate(pod, s):
-			stoppedByUs = true
+			blockedByOurUpdate = true
 			continue
-		case stoppedByUs && s != nil && (!statefulpod.HasOpenGrant(s) || s.Spec.Grant.Type == v1alpha1.Disrupt):
+		case blockedByOurUpdate && s != nil && (!statefulpod.HasOpenGrant(s) || s.Spec.Grant.Type == v1alpha1.Disrupt):
 			r.planPod(Recreation{Index: i, Revision: s.Spec.Revision}) // as it was: the new revision has not proven itself
-		case !stoppedByUs && pod == nil:
+		case !blockedByOurUpdate && pod == nil:
 			r.planDryRun(i)
 		}
 		return
@@ -122,12 +123,12 @@ func (r *recreator) isStuckAfterUpdate(pod *corev1.Pod, s *v1alpha1.StatefulPod)
 }
 
 // planPod plans to create a missing Pod. If a finished Pod still has the name, it plans to delete that first.
-func (r *recreator) planPod(m Recreation) {
-	pod := r.pods[m.Index]
+func (r *recreator) planPod(missing Recreation) {
+	pod := r.pods[missing.Index]
 	switch {
-	case pod == nil && r.hasPVCs(m):
-		m.Labels = member{pod: &corev1.Pod{}, index: m.Index, statefulPod: r.statefulPods[m.Index]}.wantedPodLabels(r.Set, m.Revision)
-		r.plan.Recreations = append(r.plan.Recreations, m)
+	case pod == nil && r.pvcsAllowCreation(missing):
+		missing.Labels = member{pod: &corev1.Pod{}, index: missing.Index, statefulPod: r.statefulPods[missing.Index]}.wantedPodLabels(r.Set, missing.Revision)
+		r.plan.Recreations = append(r.plan.Recreations, missing)
 		r.plan.requeueWithin(podRetry)
 	case pod == nil, pod.DeletionTimestamp != nil, !statefulpod.Terminal(pod):
 		// There is no finished Pod to delete.
@@ -138,12 +139,12 @@ func (r *recreator) planPod(m Recreation) {
 	}
 }
 
-// hasPVCs reports whether the Pod's PVCs let it be created. None may be terminating. A wanted Pod gets missing ones anew, but a held Pod is
+// pvcsAllowCreation reports whether the Pod's PVCs let it be created. None may be terminating. A wanted Pod gets missing ones anew, but a held Pod is
 // useless without its data.
-func (r *recreator) hasPVCs(m Recreation) bool {
-	for _, name := range r.Workload.ClaimNames(v1alpha1.PodName(r.Workload.GetName(), m.Index, 0)) {
+func (r *recreator) pvcsAllowCreation(missing Recreation) bool {
+	for _, name := range r.Workload.ClaimNames(v1alpha1.PodName(r.Workload.GetName(), missing.Index, 0)) {
 		at := slices.IndexFunc(r.PVCs, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
-		lostData := at < 0 && m.Held != nil
+		lostData := at < 0 && missing.Held != nil
 		terminating := at >= 0 && r.PVCs[at].DeletionTimestamp != nil
 		if lostData || terminating {
 			return false
@@ -161,6 +162,6 @@ func (r *recreator) planDryRun(index int32) {
 			return
 		}
 	}
-	r.plan.Recreations = append(r.plan.Recreations, Recreation{Index: index, Revision: nextRevision(r.Workload.statefulSet, index, 0), DryRun: true})
+	r.plan.Recreations = append(r.plan.Recreations, Recreation{Index: index, Revision: revisionAtCreation(r.Workload.statefulSet, index, 0), DryRun: true})
 	r.plan.requeueWithin(problemRetry)
 }

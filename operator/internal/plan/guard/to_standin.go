@@ -58,17 +58,17 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 		Revision:    w.GetName(),
 		Hold:        cmp.Or(w.PolicyHold(), in.Hold, v1alpha1.HoldByPod),
 		PolicyFound: in.Policy.Found || in.hadPolicy(),
-		Holds:       unlessEmpty(w.resolved.holds),
-		Owners:      unlessEmpty(w.Owners(nil)),
+		Holds:       nilIfEmpty(w.resolved.holds),
+		Owners:      nilIfEmpty(w.Owners(nil)),
 	}
 	addVeto(in, g)
 	if w.group != nil {
-		g.Owners = unlessEmpty(w.owners)
-		g.Pods = unlessEmpty(w.group.podNames(in.StatefulPods))
+		g.Owners = nilIfEmpty(w.owners)
+		g.Pods = nilIfEmpty(w.group.podNames(in.StatefulPods))
 	}
 	set.Spec = spec{Guards: g, Replicas: ptr.To(int32(len(indices))), RevisionHistoryLimit: ptr.To[int32](0)}
 	set.Spec.Template.Raw = []byte("{}")
-	w.addTarget(set)
+	w.addTargetFields(set)
 	problems := w.readOptions(&set.Spec)
 	if in.hadPolicy() && !in.Policy.Found {
 		set.Spec.Policy = in.Set.Spec.Policy
@@ -76,7 +76,7 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 		problems = append(problems, fmt.Sprintf("label %s: %s; policy %s goes on deciding",
 			v1alpha1.LabelPolicy, cmp.Or(in.Policy.Missing, "cannot check whether that policy exists, because no ACM answers"), set.Spec.Policy))
 	}
-	if part := in.missingPart(); part != "" {
+	if part := in.describeMissingPart(); part != "" {
 		problems = append(problems, part)
 	}
 	if in.Set != nil {
@@ -84,7 +84,7 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	}
 	g.Problem = strings.Join(problems, "; ")
 	if w.statefulSet != nil {
-		fromStatefulSet(w.statefulSet, &set.Spec, func(index int32) string { return lastRevision(in, members, index) })
+		copyStatefulSetFields(w.statefulSet, &set.Spec, func(index int32) string { return lastRevision(in, members, index) })
 		if !w.HoldsBack(v1alpha1.HeldRollouts) { // its controller rolls it, and the operator updates only what leaves a node
 			g.OnDelete = true
 			g.TopDown = false
@@ -100,16 +100,17 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	return set
 }
 
-func unlessEmpty[L ~[]E, E any](list L) *L {
+// nilIfEmpty returns a pointer to the list, or nil if it is empty.
+func nilIfEmpty[L ~[]E, E any](list L) *L {
 	if len(list) == 0 {
 		return nil
 	}
 	return &list
 }
 
-// addTarget writes what targets.yaml and evictions.yaml of config/guards read. The Policy is a second owner, so that the stand-in
+// addTargetFields writes what targets.yaml and evictions.yaml of config/guards read. The Policy is a second owner, so that the stand-in
 // outlasts its StatefulSet while the operator is away, and holds the successor's pods.
-func (w *Workload) addTarget(set *v1alpha1.LiStatefulSet) {
+func (w *Workload) addTargetFields(set *v1alpha1.LiStatefulSet) {
 	g, r := set.Spec.Guards, w.resolved
 	g.TargetedBy = r.targetedBy
 	metav1.SetMetaDataLabel(&set.ObjectMeta, v1alpha1.LabelGuard, string(g.Hold))
@@ -140,15 +141,16 @@ func (w *Workload) AsOwner() metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: w.GetAPIVersion(), Kind: w.GetKind(), Name: w.Edited().GetName(), UID: w.GetUID(), Controller: ptr.To(true)}
 }
 
-// fromStatefulSet fills the fields that only a StatefulSet has. No pod or PVC is created from the templates. They serve for a dry run of a pod's
+// copyStatefulSetFields fills the fields that only a StatefulSet has. No pod or PVC is created from the templates. They serve for a dry run of a pod's
 // successor before the pod is deleted.
-func fromStatefulSet(s *appsv1.StatefulSet, into *spec, revisionOf func(index int32) string) {
+func copyStatefulSetFields(s *appsv1.StatefulSet, into *spec, revisionOf func(index int32) string) {
 	g := into.Guards
 	g.Revision = s.Status.UpdateRevision
 	g.OnDelete = s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
 	g.TopDown = UpdatesTopDown(s) && s.Status.CurrentRevision != s.Status.UpdateRevision
-	next := cmp.Or(revisionOf(effectivePartition(s, 1)), s.Status.CurrentRevision) // of the pod that is the next to go
-	g.Partition = effectivePartition(s, oldPodCount(s, next))
+	nextToGo := effectivePartition(s, 1) // the lowest ordinal that comes back updated after one more delete
+	revisionOfNextToGo := cmp.Or(revisionOf(nextToGo), s.Status.CurrentRevision)
+	g.Partition = effectivePartition(s, oldPodCount(s, revisionOfNextToGo))
 	if g.Partition > firstOrdinal(s) {
 		g.CurrentRevision = s.Status.CurrentRevision
 	}

@@ -46,7 +46,8 @@ func awaitsSuccessor(in Input) bool {
 		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil })
 }
 
-// planUntilSuccessor keeps the stand-in of a deleted StatefulSet, so that its pods stay held.
+// planUntilSuccessor keeps the stand-in of a deleted StatefulSet, so that its pods stay held. If the pods are orphaned, it shows that as
+// the stand-in's problem.
 func planUntilSuccessor(in Input) Plan {
 	if !podsAreOrphaned(in) {
 		return Plan{} // the pods still have a controller, so there is no problem to show

@@ -36,7 +36,7 @@ func (w *Workload) Weaknesses() (all []string) {
 		all = append(all, fmt.Sprintf("%s %s owns this StatefulSet and may drop the label %s, which ends the guard; have it set the label",
 			owner.Kind, owner.Name, v1alpha1.LabelPolicy))
 	}
-	if deletesData(s) {
+	if scaleInDeletesPVCs(s) {
 		all = append(all, "whenScaled: Delete: a scale-in deletes data once the policy approves; Retain keeps the data")
 	}
 	return all

@@ -201,17 +201,17 @@ func firstOrdinal(s *appsv1.StatefulSet) int32 {
 	return s.Spec.Ordinals.Start
 }
 
-// nextRevision returns the revision at which a StatefulSet creates the pod, once so many of its old pods have been deleted.
-func nextRevision(s *appsv1.StatefulSet, index, deleted int32) string {
-	if index < effectivePartition(s, deleted) {
+// revisionAtCreation returns the revision at which a StatefulSet creates the pod, once deletedOldPods more of its old pods have been deleted.
+func revisionAtCreation(s *appsv1.StatefulSet, index, deletedOldPods int32) string {
+	if index < effectivePartition(s, deletedOldPods) {
 		return s.Status.CurrentRevision
 	}
 	return s.Status.UpdateRevision
 }
 
-// effectivePartition returns the lowest ordinal that comes back at the update revision, once so many old pods have been deleted
-// (newVersionedStatefulSetPod in Kubernetes).
-func effectivePartition(s *appsv1.StatefulSet, deleted int32) int32 {
+// effectivePartition returns the lowest ordinal that comes back at the update revision, once deletedOldPods more of the old pods have been
+// deleted (newVersionedStatefulSetPod in Kubernetes).
+func effectivePartition(s *appsv1.StatefulSet, deletedOldPods int32) int32 {
 	strategy := s.Spec.UpdateStrategy
 	switch {
 	case strategy.Type != appsv1.RollingUpdateStatefulSetStrategyType:
@@ -223,7 +223,7 @@ func effectivePartition(s *appsv1.StatefulSet, deleted int32) int32 {
 	}
 	// Many charts write the type alone. Then rollingUpdate gets no default, and every ordinal below the count of old pods comes
 	// back old. A deleted pod no longer counts, so the highest old pod is the one that can be updated.
-	return firstOrdinal(s) + max(0, s.Status.CurrentReplicas-deleted)
+	return firstOrdinal(s) + max(0, s.Status.CurrentReplicas-deletedOldPods)
 }
 
 // oldPodCount returns 1 if status.currentReplicas counts a pod of that revision, and otherwise 0.

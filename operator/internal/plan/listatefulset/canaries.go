@@ -24,16 +24,16 @@ func toCanaries(set *v1alpha1.LiStatefulSet, wanted []int32, before map[int32]v1
 			}
 		}
 	}
-	spare := len(wanted) - 1 - len(canaryOf)
-	missing := make([]int, len(canaries))
+	assignable := len(wanted) - 1 - len(canaryOf)
+	stillNeeded := make([]int, len(canaries))
 	for i := range canaries {
-		missing[i] = canarySize(&canaries[i], len(wanted))
+		stillNeeded[i] = canarySize(&canaries[i], len(wanted))
 	}
 	assignIfRoom := func(i int, index int32) {
-		if missing[i] > 0 && spare > 0 && canaryOf[index] == "" {
+		if stillNeeded[i] > 0 && assignable > 0 && canaryOf[index] == "" {
 			canaryOf[index] = canaries[i].Name
-			missing[i]--
-			spare--
+			stillNeeded[i]--
+			assignable--
 		}
 	}
 	for i := range canaries {

@@ -80,12 +80,12 @@ const maxMessage = 1024
 // ServiceFits a Service that does not fit, OverrideActive an override now or earlier, and
 // PolicyAccepted is copied from the operation controller.
 func (v *view) problemConditions(old []metav1.Condition) []metav1.Condition {
-	all := []metav1.Condition{v.stalledCondition(), v.templateValidCondition(), v.agreedCondition(), v.facts.guard}
+	all := []metav1.Condition{v.stalledCondition(), v.templateValidCondition(), v.agreedCondition(), v.facts.evictionGuarded}
 	if len(v.in.Set.Spec.VolumeClaimTemplates) > 0 {
 		all = append(all, pvcsAsWantedCondition(v.in))
 	}
 	if why := v.facts.services.noDNSNames; why != "" {
-		all = append(all, newCondition(v1alpha1.ConditionServiceFits, false, reasonNoPodNames, why))
+		all = append(all, newCondition(v1alpha1.ConditionServiceFits, metav1.ConditionFalse, reasonNoPodNames, why))
 	}
 	if c := v.override.toCondition(meta.FindStatusCondition(old, v1alpha1.ConditionOverrideActive)); c != nil {
 		all = append(all, *c)
@@ -126,11 +126,7 @@ func (v *view) allConditions(old, problems []metav1.Condition, waitingFor string
 	return next
 }
 
-func newCondition(kind string, isTrue bool, reason, message string) metav1.Condition {
-	status := metav1.ConditionFalse
-	if isTrue {
-		status = metav1.ConditionTrue
-	}
+func newCondition(kind string, status metav1.ConditionStatus, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message}
 }
 
@@ -149,42 +145,42 @@ func (v *view) readyCondition() metav1.Condition {
 	outdated := v.updated < v.wanted && workload.Of(v.in.Set).Creates()
 	switch {
 	case problem != nil:
-		return newCondition(v1alpha1.ConditionReady, false, problem.reason, counts+"; the spec cannot be carried out in full")
+		return newCondition(v1alpha1.ConditionReady, metav1.ConditionFalse, problem.reason, counts+"; the spec cannot be carried out in full")
 	case len(v.open) > 0:
-		return newCondition(v1alpha1.ConditionReady, false, reasonOperationsOpen, counts)
+		return newCondition(v1alpha1.ConditionReady, metav1.ConditionFalse, reasonOperationsOpen, counts)
 	case v.pending:
-		return newCondition(v1alpha1.ConditionReady, false, reasonStaging, counts)
+		return newCondition(v1alpha1.ConditionReady, metav1.ConditionFalse, reasonStaging, counts)
 	case v.available < v.wanted || outdated || v.exist != v.wanted:
-		return newCondition(v1alpha1.ConditionReady, false, reasonUnavailable, counts)
+		return newCondition(v1alpha1.ConditionReady, metav1.ConditionFalse, reasonUnavailable, counts)
 	}
-	return newCondition(v1alpha1.ConditionReady, true, reasonAvailable, counts)
+	return newCondition(v1alpha1.ConditionReady, metav1.ConditionTrue, reasonAvailable, counts)
 }
 
 // reconcilingCondition returns the condition Reconciling. It is never True together with Stalled: kstatus would take whichever it reads first.
 func (v *view) reconcilingCondition(stalled metav1.Condition, waitingFor string) metav1.Condition {
 	switch {
 	case stalled.Status == metav1.ConditionTrue:
-		return newCondition(v1alpha1.ConditionReconciling, false, reasonNeedsHelp, "see the condition Stalled")
+		return newCondition(v1alpha1.ConditionReconciling, metav1.ConditionFalse, reasonNeedsHelp, "see the condition Stalled")
 	case len(v.open) > 0:
-		return newCondition(v1alpha1.ConditionReconciling, true, reasonOperationsOpen, waitingFor)
+		return newCondition(v1alpha1.ConditionReconciling, metav1.ConditionTrue, reasonOperationsOpen, waitingFor)
 	case v.pending:
-		return newCondition(v1alpha1.ConditionReconciling, true, reasonStaging, "Operations to be created")
+		return newCondition(v1alpha1.ConditionReconciling, metav1.ConditionTrue, reasonStaging, "Operations to be created")
 	}
-	return newCondition(v1alpha1.ConditionReconciling, false, reasonNothingOpen, "no Operation is open")
+	return newCondition(v1alpha1.ConditionReconciling, metav1.ConditionFalse, reasonNothingOpen, "no Operation is open")
 }
 
 // stalledCondition returns the condition Stalled, with the most important problem that needs a user.
 func (v *view) stalledCondition() metav1.Condition {
 	denied := v.firstDenial()
-	guard := workload.FactsOf(v.in.Set)
+	standIn := workload.FactsOf(v.in.Set)
 	var problem *specProblem
 	switch {
 	case v.firstSpecProblem() != nil:
 		problem = v.firstSpecProblem()
 	case v.conflict != "":
 		problem = &specProblem{reasonConflict, v.conflict}
-	case guard.Refused != "" || guard.Problem != "":
-		problem = &specProblem{reasonGuardIncomplete, cmp.Or(guard.Refused, guard.Problem)}
+	case standIn.Refused != "" || standIn.Problem != "":
+		problem = &specProblem{reasonGuardIncomplete, cmp.Or(standIn.Refused, standIn.Problem)}
 	case denied != "":
 		problem = &specProblem{reasonDenied, denied}
 	case v.firstRefusedPod() != "":
@@ -201,9 +197,9 @@ func (v *view) stalledCondition() metav1.Condition {
 		problem = v.facts.services.problem
 	}
 	if problem != nil {
-		return newCondition(v1alpha1.ConditionStalled, true, problem.reason, problem.message)
+		return newCondition(v1alpha1.ConditionStalled, metav1.ConditionTrue, problem.reason, problem.message)
 	}
-	return newCondition(v1alpha1.ConditionStalled, false, reasonNotStalled, "nothing is stalled")
+	return newCondition(v1alpha1.ConditionStalled, metav1.ConditionFalse, reasonNotStalled, "nothing is stalled")
 }
 
 // moreLateSuffix returns "; and N more" if more than one pod is past the progress deadline.
@@ -238,13 +234,13 @@ func (v *view) firstRefusedPod() string {
 
 func (v *view) templateValidCondition() metav1.Condition {
 	if problem := v.firstSpecProblem(); problem != nil {
-		return newCondition(v1alpha1.ConditionTemplateValid, false, problem.reason, problem.message)
+		return newCondition(v1alpha1.ConditionTemplateValid, metav1.ConditionFalse, problem.reason, problem.message)
 	}
 	what := "the template is Revision "
 	if v.in.Set.Spec.Revision != "" {
 		what = "spec.revision overrides spec.template: Revision "
 	}
-	return newCondition(v1alpha1.ConditionTemplateValid, true, reasonTemplateAccepted, what+v.facts.revisions.baseline.update)
+	return newCondition(v1alpha1.ConditionTemplateValid, metav1.ConditionTrue, reasonTemplateAccepted, what+v.facts.revisions.baseline.update)
 }
 
 // firstSpecProblem returns why the spec cannot be carried out in full, or nil if it can.
@@ -254,8 +250,8 @@ func (v *view) firstSpecProblem() *specProblem {
 
 func (v *view) agreedCondition() metav1.Condition {
 	if v.conflict != "" {
-		return newCondition(v1alpha1.ConditionApplicationAgreed, false, reasonConflict, v.conflict)
+		return newCondition(v1alpha1.ConditionApplicationAgreed, metav1.ConditionFalse, reasonConflict, v.conflict)
 	}
-	return newCondition(v1alpha1.ConditionApplicationAgreed, true, reasonAgreed,
+	return newCondition(v1alpha1.ConditionApplicationAgreed, metav1.ConditionTrue, reasonAgreed,
 		fmt.Sprintf("all sets of application %s have policy %s and ACM %s", v.in.Set.ApplicationName(), v.in.Set.Spec.Policy, v.in.Set.ACMName()))
 }

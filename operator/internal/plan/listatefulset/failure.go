@@ -21,17 +21,18 @@ const defaultDeadline = 600
 
 // overduePods returns the pods past the progress deadline, and when to check again. A pod's time counts from when
 // it was last available. Each new Operation for the pod restarts that time.
+// A pod that the policy defers is overdue too if no step has changed its state for that long.
 func (v *view) overduePods() ([]cause.Failure, time.Time) {
 	deadline := time.Duration(ptr.Deref(v.in.Set.Spec.ProgressDeadlineSeconds, defaultDeadline)) * time.Second
-	actual := map[string]*corev1.Pod{}
+	podByName := map[string]*corev1.Pod{}
 	for i := range v.in.Pods {
-		actual[v.in.Pods[i].Name] = &v.in.Pods[i]
+		podByName[v.in.Pods[i].Name] = &v.in.Pods[i]
 	}
-	lastOperations := v.lastOperations()
+	operationCreated := v.newestOperationTimes()
 	var late []cause.Failure
 	var next time.Time
-	// passed reports whether the deadline has passed. If not, it moves next forward to that deadline.
-	passed := func(since time.Time) bool {
+	// hasPassed reports whether the deadline has passed. If not, it sets next to that deadline, unless next is earlier.
+	hasPassed := func(since time.Time) bool {
 		at := since.Add(deadline)
 		if !at.After(v.in.Now) {
 			return true
@@ -47,15 +48,15 @@ func (v *view) overduePods() ([]cause.Failure, time.Time) {
 			continue
 		}
 		since := p.Status.Since.Time
-		if created := lastOperations[p.Name]; created.After(since) {
+		if created := operationCreated[p.Name]; created.After(since) {
 			since = created
 		}
-		if passed(since) {
-			late = append(late, cause.FailureOf(p, actual[p.Name]))
+		if hasPassed(since) {
+			late = append(late, cause.FailureOf(p, podByName[p.Name]))
 		}
 	}
 	deferred, since := v.firstDeferredPod()
-	if deferred != nil && passed(since) {
+	if deferred != nil && hasPassed(since) {
 		late = append(late, *deferred)
 	}
 	if len(late) > 0 {
@@ -64,8 +65,8 @@ func (v *view) overduePods() ([]cause.Failure, time.Time) {
 	return late, next
 }
 
-// lastOperations returns, by pod name, when the pod's newest open Operation was created.
-func (v *view) lastOperations() map[string]time.Time {
+// newestOperationTimes returns, by pod name, when the pod's newest open Operation was created.
+func (v *view) newestOperationTimes() map[string]time.Time {
 	at := map[string]time.Time{}
 	for n := range v.in.Operations {
 		o := &v.in.Operations[n]
@@ -73,8 +74,8 @@ func (v *view) lastOperations() map[string]time.Time {
 			continue
 		}
 		for i := range o.Spec.Instances {
-			if made := o.CreationTimestamp.Time; made.After(at[o.Spec.Instances[i].Pod]) {
-				at[o.Spec.Instances[i].Pod] = made
+			if created := o.CreationTimestamp.Time; created.After(at[o.Spec.Instances[i].Pod]) {
+				at[o.Spec.Instances[i].Pod] = created
 			}
 		}
 	}
@@ -85,32 +86,32 @@ func (v *view) lastOperations() map[string]time.Time {
 // a step is in flight, or while the set is paused.
 func (v *view) firstDeferredPod() (*cause.Failure, time.Time) {
 	var first *v1alpha1.InstanceStatus
-	var moved time.Time
+	var lastChange time.Time
 	if v.isPaused() {
-		return nil, moved
+		return nil, lastChange
 	}
 	for _, o := range v.open {
 		for i := range o.Status.Instances {
 			s := &o.Status.Instances[i]
 			if s.State.InFlight() {
-				return nil, moved
+				return nil, lastChange
 			}
-			if s.Since != nil && s.Since.After(moved) {
-				moved = s.Since.Time
+			if s.Since != nil && s.Since.After(lastChange) {
+				lastChange = s.Since.Time
 			}
 			// A whole pool may be marked, and the last node's turn is hours away. Only the pod that blocks the queue counts as late.
-			inLine := len(s.Reasons) == 0 || acmrequest.SystemCode(s.Reasons[0]) == acmrequest.CodeNodeTurn
-			if first == nil && s.State == v1alpha1.Waiting && s.Verdict == string(acmrequest.Defer) && !inLine {
+			onlyWaitsForTurn := len(s.Reasons) == 0 || acmrequest.SystemCode(s.Reasons[0]) == acmrequest.CodeNodeTurn
+			if first == nil && s.State == v1alpha1.Waiting && s.Verdict == string(acmrequest.Defer) && !onlyWaitsForTurn {
 				first = s
 			}
 		}
 	}
 	if first == nil {
-		return nil, moved
+		return nil, lastChange
 	}
 	class := cause.ClassPolicy
 	if strings.HasPrefix(acmrequest.SystemCode(first.Reasons[0]), "acm.") {
 		class = cause.ClassPlatform // the ACM did not answer
 	}
-	return &cause.Failure{Class: class, Kind: "deferred", Text: waitreason.ForSet(first)}, moved
+	return &cause.Failure{Class: class, Kind: "deferred", Text: waitreason.ForSet(first)}, lastChange
 }

@@ -104,17 +104,17 @@ func expiredRevisions(in Input, r revisions) []v1alpha1.Revision {
 	if r.problem != nil {
 		return nil
 	}
-	named := referencedRevisions(in)
-	var free []v1alpha1.Revision
+	referenced := referencedRevisions(in)
+	var unused []v1alpha1.Revision
 	for i := range in.Revisions {
 		x := &in.Revisions[i]
-		if !named[x.Name] && !r.isWanted(x.Name) && x.DeletionTimestamp.IsZero() {
-			free = append(free, *x)
+		if !referenced[x.Name] && !r.isWanted(x.Name) && x.DeletionTimestamp.IsZero() {
+			unused = append(unused, *x)
 		}
 	}
-	slices.SortFunc(free, func(a, b v1alpha1.Revision) int { return byLastUse(&a, &b) })
+	slices.SortFunc(unused, func(a, b v1alpha1.Revision) int { return byLastUse(&a, &b) })
 	limit := int(ptr.Deref(in.Set.Spec.RevisionHistoryLimit, defaultHistory))
-	return free[:max(0, len(free)-limit)]
+	return unused[:max(0, len(unused)-limit)]
 }
 
 // byLastUse orders Revisions by their last use, oldest first.
@@ -128,30 +128,30 @@ func lastUsed(r *v1alpha1.Revision) metav1.Time {
 
 // referencedRevisions returns every Revision that a PodIndex, a StatefulPod, a grant, an open Operation or the set's status names.
 func referencedRevisions(in Input) map[string]bool {
-	named := map[string]bool{in.Set.Status.CurrentRevision: true, in.Set.Status.UpdateRevision: true}
+	referenced := map[string]bool{in.Set.Status.CurrentRevision: true, in.Set.Status.UpdateRevision: true}
 	for i := range in.Indexes {
 		for _, e := range in.Indexes[i].Spec.Indices {
-			named[e.Revision] = true
+			referenced[e.Revision] = true
 		}
 		for _, c := range in.Indexes[i].Status.Claims {
-			named[c.Target.Revision] = true
+			referenced[c.Target.Revision] = true
 		}
 	}
 	for i := range in.StatefulPods {
 		p := &in.StatefulPods[i]
-		named[p.Spec.Revision] = true
-		named[p.Status.PodRevision] = true
+		referenced[p.Spec.Revision] = true
+		referenced[p.Status.PodRevision] = true
 		if p.Spec.Grant != nil && p.Spec.Grant.Previous != nil {
-			named[p.Spec.Grant.Previous.Revision] = true
+			referenced[p.Spec.Grant.Previous.Revision] = true
 		}
 	}
 	for i := range in.Operations {
 		if !in.Operations[i].Ended() {
-			named[in.Operations[i].Spec.Target.Revision] = true
+			referenced[in.Operations[i].Spec.Target.Revision] = true
 		}
 	}
 	for _, b := range in.IdleBlocks {
-		maps.Copy(named, b.references)
+		maps.Copy(referenced, b.references)
 	}
-	return named
+	return referenced
 }

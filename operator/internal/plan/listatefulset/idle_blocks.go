@@ -76,11 +76,11 @@ func (in Input) withoutIdleIndices(indices []int32) []int32 {
 // planIdleBlocks returns the blocks that the next reconcile may skip. There are none while the PodIndexes or the PVCs are to change, or
 // objects may be adopted. There are none in a stopped set, whose members are known from its PVCs, or under an override, which may name any Operation.
 func planIdleBlocks(in Input, f facts, p Plan) map[string]*Block {
-	changes := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.PVCs) > 0 || !p.Scale.Empty()
-	found := len(in.Found.Indexes)+len(in.Found.StatefulPods) > 0
+	hasChanges := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.PVCs) > 0 || !p.Scale.Empty()
+	mayAdopt := len(in.Found.Indexes)+len(in.Found.StatefulPods) > 0
 	isSmall := int(in.Size()) <= in.WholeUpTo
 	hasOverride := in.Set.Annotations[v1alpha1.AnnotationBreakGlass] != ""
-	if isSmall || changes || found || len(stoppedIndices(in)) > 0 || hasOverride {
+	if isSmall || hasChanges || mayAdopt || len(stoppedIndices(in)) > 0 || hasOverride {
 		return nil
 	}
 	idle := make(map[string]*Block, len(in.IdleBlocks))
@@ -95,7 +95,7 @@ func planIdleBlocks(in Input, f facts, p Plan) map[string]*Block {
 	return idle
 }
 
-// idleCandidates splits the input by block. It leaves out each block with a pod that the status must do more for than count it.
+// idleCandidates splits the input by block. It leaves out each block with a pod that is not plainly available (isPlainlyAvailable).
 func idleCandidates(in Input, f facts) map[int32]*Input {
 	parts := map[int32]*Input{}
 	for number, x := range f.desired.blocks {
@@ -129,11 +129,11 @@ func idleCandidates(in Input, f facts) map[int32]*Input {
 
 // isPlainlyAvailable reports whether the pod is wanted, available, the newest of its index, no canary, and has no recent trouble.
 func isPlainlyAvailable(p *v1alpha1.StatefulPod, f facts) bool {
-	alone := f.desired.statefulPods[p.Spec.Index] == p
+	isNewest := f.desired.statefulPods[p.Spec.Index] == p
 	serves := p.Spec.State == v1alpha1.Running && countsAsAvailable(p) && p.Status.EverAvailable
 	endedRepeatedly := p.Status.Ended != nil && p.Status.Ended.Times > 1
 	troubled := endedRepeatedly || meta.IsStatusConditionFalse(p.Status.Conditions, v1alpha1.ConditionPodAccepted)
-	return alone && serves && !troubled && f.layout.wantsIndex(p.Spec.Index) && f.layout.canary[p.Spec.Index] == ""
+	return isNewest && serves && !troubled && f.layout.wantsIndex(p.Spec.Index) && f.layout.canary[p.Spec.Index] == ""
 }
 
 // summarizeBlock counts one block as the status counts a set. It returns nil if the block cannot become idle.

@@ -23,8 +23,8 @@ type layout struct {
 	wanted []int32
 	// canary has the canary of each wanted index that belongs to one. The other indices are the baseline.
 	canary map[int32]string
-	// leaving are reserved indices that stay until every wanted one has been available.
-	leaving map[int32]bool
+	// keptReserved are reserved indices that stay until every wanted one has been available.
+	keptReserved map[int32]bool
 	// restart is the id in spec.restart. It applies to the indices in restarted, or to all if that is empty.
 	restart   string
 	restarted sets.Set[int32]
@@ -37,6 +37,7 @@ func (l layout) wantsIndex(index int32) bool {
 	return found
 }
 
+// toLayout returns the layout that follows from the spec, and from the canaries that the PodIndexes remember.
 func toLayout(in Input, s desired) layout {
 	wanted, known := workload.Of(in.Set).Indices(in.Set, cmp.Or(s.indexLimit(in.IdleBlocks), stoppedIndexLimit(in.Set)))
 	if !known {
@@ -45,7 +46,7 @@ func toLayout(in Input, s desired) layout {
 	l := layout{set: in.Set, wanted: wanted}
 	l.canary = toCanaries(in.Set, l.wanted, s.stored)
 	l.wanted = in.withoutIdleIndices(l.wanted)
-	l.leaving = leavingIndices(in, s, l.wanted)
+	l.keptReserved = reservedIndicesToKeep(in, s, l.wanted)
 	l.remounts = toRemounts(in, s)
 	if r := in.Set.Spec.Restart; r != nil {
 		l.restart = r.ID
@@ -66,28 +67,28 @@ func anchorBlock(in Input, s desired, l layout) (block int32, found bool) {
 	return highest / v1alpha1.BlockSize, found
 }
 
-// leavingIndices returns the reserved indices that keep their pods until every wanted index has been available once. Indices below
+// reservedIndicesToKeep returns the reserved indices that keep their pods until every wanted index has been available once. Indices below
 // ordinals.start count as reserved.
-func leavingIndices(in Input, s desired, wanted []int32) map[int32]bool {
+func reservedIndicesToKeep(in Input, s desired, wanted []int32) map[int32]bool {
 	reserved := sets.New(in.Set.Spec.ReservedIndices...)
 	first := in.Set.FirstIndex()
 	if len(reserved) == 0 && first == 0 {
 		return nil
 	}
-	ever := map[int32]bool{}
+	hasServed := map[int32]bool{}
 	for i := range in.StatefulPods {
 		if in.StatefulPods[i].Status.EverAvailable {
-			ever[in.StatefulPods[i].Spec.Index] = true
+			hasServed[in.StatefulPods[i].Spec.Index] = true
 		}
 	}
-	if !slices.ContainsFunc(wanted, func(i int32) bool { return !ever[i] }) {
+	if !slices.ContainsFunc(wanted, func(i int32) bool { return !hasServed[i] }) {
 		return nil
 	}
-	stay := map[int32]bool{}
-	for i := range ever {
+	kept := map[int32]bool{}
+	for i := range hasServed {
 		if (reserved.Has(i) || i < first) && s.stored[i].Presence == v1alpha1.Present {
-			stay[i] = true
+			kept[i] = true
 		}
 	}
-	return stay
+	return kept
 }

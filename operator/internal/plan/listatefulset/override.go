@@ -23,6 +23,7 @@ type overrideStatus struct {
 	idleChecks string
 }
 
+// readOverride reads the set's break-glass annotation. An override that lasts too long, or forces no fitting Operation, counts as unreadable.
 func readOverride(set *v1alpha1.LiStatefulSet, operations []v1alpha1.Operation, now time.Time) overrideStatus {
 	o := overrideStatus{}
 	o.given, o.unreadable = override.Read(set.Annotations)
@@ -49,17 +50,17 @@ func (o overrideStatus) toCondition(old *metav1.Condition) *metav1.Condition {
 	var c metav1.Condition
 	switch {
 	case o.unreadable != nil:
-		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideUnreadable, o.unreadable.Error())
+		c = newCondition(v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, reasonOverrideUnreadable, o.unreadable.Error())
 	case o.inForce:
-		c = newCondition(v1alpha1.ConditionOverrideActive, true, reasonOverrideInForce, describeOverride(o.given))
+		c = newCondition(v1alpha1.ConditionOverrideActive, metav1.ConditionTrue, reasonOverrideInForce, describeOverride(o.given))
 		if o.idleChecks != "" {
 			c.Message += "; " + o.idleChecks
 		}
 	case o.given != nil:
-		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideExpired, fmt.Sprintf(
+		c = newCondition(v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, reasonOverrideExpired, fmt.Sprintf(
 			"the override of %s expired at %s; remove the annotation %s", o.given.By, formatTime(o.given.Until), v1alpha1.AnnotationBreakGlass))
 	case old != nil:
-		c = newCondition(v1alpha1.ConditionOverrideActive, false, reasonOverrideRemoved, "there is no override")
+		c = newCondition(v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, reasonOverrideRemoved, "there is no override")
 	default:
 		return nil
 	}

@@ -87,7 +87,7 @@ func Make(in Input) Plan {
 	if newestGeneration(in.Indexes) > in.Set.Generation {
 		return Plan{Stale: true}
 	}
-	adoption, unfit := toAdoption(in)
+	adoption, rejected := toAdoption(in)
 	if !adoption.Empty() && in.Refused == "" {
 		return Plan{Adoption: adoption}
 	}
@@ -112,7 +112,7 @@ func Make(in Input) Plan {
 	p.RemovePDBs = pdbs.remove
 	p.RevisionStatus = toRevisionStatus(in, r)
 	p.Unused = expiredRevisions(in, r)
-	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, guard: pdbs.guard, notAdopted: unfit}
+	f := facts{desired: s, layout: l, revisions: r, indexChanges: p.IndexChanges, services: services, evictionGuarded: pdbs.evictionGuarded, notAdopted: rejected}
 	p.Status, p.RequeueAt = toStatus(in, f)
 	p.RequeueAt = earlierDeadline(p.RequeueAt, earlierDeadline(l.remounts.next, p.Scale.next))
 	p.IdleBlocks = planIdleBlocks(in, f, p)

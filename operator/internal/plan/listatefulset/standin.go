@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
@@ -26,9 +27,9 @@ func namedRevision(in Input, name string) revisions {
 // deferToWorkloadPDB plans no PDB for a guarded workload, and removes ours. It is for pods that have a PDB already, because Kubernetes
 // evicts no pod that has two. It is also for a workload without pods, where that is not known yet.
 func deferToWorkloadPDB(mine *policyv1.PodDisruptionBudget, others []string) pdbChanges {
-	out := pdbChanges{guard: newCondition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "there is no pod to evict")}
+	out := pdbChanges{evictionGuarded: newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionTrue, reasonGuarded, "there is no pod to evict")}
 	if len(others) > 0 {
-		out.guard.Message = "PodDisruptionBudget " + strings.Join(others, ", ") + " applies too: an eviction needs both that PDB and the policy to allow it"
+		out.evictionGuarded.Message = "PodDisruptionBudget " + strings.Join(others, ", ") + " applies too: an eviction needs both that PDB and the policy to allow it"
 	}
 	if mine != nil && mine.DeletionTimestamp.IsZero() {
 		out.remove = append(out.remove, *mine)

@@ -111,7 +111,7 @@ func (v *view) toHeadline() v1alpha1.Summary {
 	if problem := v.facts.revisions.problem; problem != nil {
 		return v1alpha1.Summary{State: stateInvalid, WaitingFor: problem.message}
 	}
-	working := v.firstOpen(func(o *v1alpha1.Operation) bool { return v1alpha1.InstanceState(o.Status.State).InFlight() })
+	working := v.firstOpenOperation(func(o *v1alpha1.Operation) bool { return v1alpha1.InstanceState(o.Status.State).InFlight() })
 	if denied := v.firstDenial(); denied != "" {
 		state := stateDenied
 		if working != nil {
@@ -127,7 +127,7 @@ func (v *view) toHeadline() v1alpha1.Summary {
 
 // idleHeadline returns the headline while no step is in flight.
 func (v *view) idleHeadline() v1alpha1.Summary {
-	waiting := v.firstOpen(func(*v1alpha1.Operation) bool { return true })
+	waiting := v.firstOpenOperation(func(*v1alpha1.Operation) bool { return true })
 	switch {
 	case workload.FactsOf(v.in.Set).Suspended:
 		return v1alpha1.Summary{State: stateSuspended, WaitingFor: workload.FactsOf(v.in.Set).Problem}
@@ -207,8 +207,8 @@ func (v *view) isPaused() bool {
 	return false
 }
 
-// firstOpen returns the first open Operation that matches, or nil. The order is scale-in, swap, disruption, deployment, scale-out, then by name.
-func (v *view) firstOpen(match func(*v1alpha1.Operation) bool) *v1alpha1.Operation {
+// firstOpenOperation returns the first open Operation that matches, or nil. The order is scale-in, swap, disruption, deployment, scale-out, then by name.
+func (v *view) firstOpenOperation(match func(*v1alpha1.Operation) bool) *v1alpha1.Operation {
 	for _, t := range []v1alpha1.OperationType{v1alpha1.ScaleIn, v1alpha1.SwapPods, v1alpha1.Disrupt, v1alpha1.Deployment, v1alpha1.ScaleOut} {
 		for _, o := range v.open {
 			if o.Spec.Type == t && match(o) {
@@ -252,6 +252,7 @@ func (v *view) describeUnavailablePods() string {
 		case p == nil && !workload.Of(v.in.Set).Creates():
 			lines = append(lines, fmt.Sprintf("pod %d: %s has not created it yet", i, workload.FactsOf(v.in.Set).Creator))
 		case p == nil:
+			// The index has no StatefulPod yet, so there is nothing to describe.
 		case !countsAsAvailable(p):
 			lines = append(lines, p.Name+": "+cmp.Or(p.Status.Message, "not available"))
 		case p.Status.Ended != nil && p.Status.Ended.Times > 1:

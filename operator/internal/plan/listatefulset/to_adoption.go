@@ -34,9 +34,9 @@ type Adoption struct {
 func (a Adoption) Empty() bool { return len(a.Revisions)+len(a.StatefulPods)+len(a.Indexes) == 0 }
 
 // toAdoption returns the ownerless objects that fit the set. It never adopts an object with an owner: that owner exists, or else the garbage
-// collector deletes the object. unfit has a message for each ownerless object that is not adopted, with the reason and what to do.
+// collector deletes the object. rejected has a message for each ownerless object that is not adopted, with the reason and what to do.
 // Deleting restored objects and starting over would lose which volumes each pod has.
-func toAdoption(in Input) (a Adoption, unfit []string) {
+func toAdoption(in Input) (a Adoption, rejected []string) {
 	for i := range in.Found.Revisions {
 		if r := &in.Found.Revisions[i]; isOwnerless(r) && r.Spec.Set == in.Set.Name {
 			a.Revisions = append(a.Revisions, *withSetAsOwner(in.Set, r.DeepCopy()))
@@ -47,7 +47,7 @@ func toAdoption(in Input) (a Adoption, unfit []string) {
 			continue
 		}
 		if why := adoptionObstacle(in, a.StatefulPods, p); why != "" {
-			unfit = append(unfit, fmt.Sprintf("StatefulPod %s has no owner and is not taken over: %s", p.Name, why))
+			rejected = append(rejected, fmt.Sprintf("StatefulPod %s has no owner and is not taken over: %s", p.Name, why))
 			continue
 		}
 		a.StatefulPods = append(a.StatefulPods, *withSetAsOwner(in.Set, asRestored(in.Set, p)))
@@ -56,8 +56,9 @@ func toAdoption(in Input) (a Adoption, unfit []string) {
 		x := &in.Found.Indexes[i]
 		switch {
 		case !isOwnerless(x) || x.Spec.Set != in.Set.Name:
+			// The PodIndex has an owner, is being deleted, or is of another set.
 		case x.Spec.Application != in.Set.ApplicationName():
-			unfit = append(unfit, fmt.Sprintf("PodIndex %s has no owner and is not taken over: it belongs to application %s; delete it: kubectl delete podindex %s",
+			rejected = append(rejected, fmt.Sprintf("PodIndex %s has no owner and is not taken over: it belongs to application %s; delete it: kubectl delete podindex %s",
 				x.Name, x.Spec.Application, x.Name))
 		default:
 			next := withSetAsOwner(in.Set, x.DeepCopy())
@@ -66,7 +67,7 @@ func toAdoption(in Input) (a Adoption, unfit []string) {
 			a.Indexes = append(a.Indexes, *next)
 		}
 	}
-	return a, unfit
+	return a, rejected
 }
 
 // asRestored returns a copy of the StatefulPod to adopt. One without a status may come from another cluster, so its grant and its nodes
@@ -120,7 +121,7 @@ func sortByAdoptionOrder(statefulPods []v1alpha1.StatefulPod) []*v1alpha1.Statef
 	}
 	rank := func(p *v1alpha1.StatefulPod) int32 {
 		if p.Spec.State == v1alpha1.Running {
-			return p.Spec.Incarnation - 1<<30
+			return p.Spec.Incarnation - 1<<30 // below the rank of any stopped one
 		}
 		return -p.Spec.Incarnation
 	}
@@ -132,18 +133,18 @@ func sortByAdoptionOrder(statefulPods []v1alpha1.StatefulPod) []*v1alpha1.Statef
 
 // adoptionObstacle returns why an ownerless StatefulPod is not adopted, and what to do; "" if it fits. An adopted pod starts at
 // once, so it must be alone on its index, and its own PVCs must exist.
-func adoptionObstacle(in Input, taken []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) string {
-	remove := "delete it: kubectl delete statefulpod " + p.Name
+func adoptionObstacle(in Input, adopted []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) string {
+	deleteAdvice := "delete it: kubectl delete statefulpod " + p.Name
 	if p.Spec.Application != in.Set.ApplicationName() {
-		return fmt.Sprintf("it belongs to application %s; %s", p.Spec.Application, remove)
+		return fmt.Sprintf("it belongs to application %s; %s", p.Spec.Application, deleteAdvice)
 	}
 	kind := workload.OfPod(p)
 	if kind != workload.Of(in.Set) {
-		return "another controller created its Pod; " + remove
+		return "another controller created its Pod; " + deleteAdvice
 	}
-	for _, have := range slices.Concat(in.StatefulPods, taken) {
+	for _, have := range slices.Concat(in.StatefulPods, adopted) {
 		if have.Spec.Index == p.Spec.Index {
-			return fmt.Sprintf("index %d has %s; %s", p.Spec.Index, have.Name, remove)
+			return fmt.Sprintf("index %d has %s; %s", p.Spec.Index, have.Name, deleteAdvice)
 		}
 	}
 	if p.Spec.State != v1alpha1.Running || !kind.Creates() {

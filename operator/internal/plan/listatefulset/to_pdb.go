@@ -21,9 +21,9 @@ import (
 // pdbChanges are the writes to the set's PodDisruptionBudget, and the condition EvictionGuarded.
 type pdbChanges struct {
 	// apply is nil if the PDB is up to date or not wanted.
-	apply  *policyv1.PodDisruptionBudget
-	remove []policyv1.PodDisruptionBudget
-	guard  metav1.Condition
+	apply           *policyv1.PodDisruptionBudget
+	remove          []policyv1.PodDisruptionBudget
+	evictionGuarded metav1.Condition
 }
 
 // PDBName returns the name of the set's PodDisruptionBudget.
@@ -51,7 +51,7 @@ func planPDB(in Input) pdbChanges {
 	if !workload.Of(in.Set).Creates() && (len(others) > 0 || tooEarlyToCreate) {
 		return deferToWorkloadPDB(mine, others)
 	}
-	taken := slices.ContainsFunc(in.PDBs, func(b policyv1.PodDisruptionBudget) bool {
+	nameTaken := slices.ContainsFunc(in.PDBs, func(b policyv1.PodDisruptionBudget) bool {
 		return b.Name == want.Name && !isOwnPDB(in.Set, &b)
 	})
 	out := pdbChanges{}
@@ -60,16 +60,16 @@ func planPDB(in Input) pdbChanges {
 	switch {
 	case off && mine != nil && mine.DeletionTimestamp.IsZero():
 		out.remove = append(out.remove, *mine)
-	case !off && !taken && !upToDate:
+	case !off && !nameTaken && !upToDate:
 		out.apply = want
 	}
-	out.guard = evictionGuardedCondition(want.Name, pdbMode(in.Set), taken, others)
+	out.evictionGuarded = evictionGuardedCondition(want.Name, pdbMode(in.Set), nameTaken, others)
 	const refuses = ", so config/guards refuses such evictions before any PodDisruptionBudget is asked"
 	switch ptr.Deref(in.Set.Spec.Eviction, v1alpha1.Eviction{}).Unanswered {
 	case v1alpha1.UnansweredRefuse:
-		out.guard.Message += ". spec.eviction.unanswered is Refuse" + refuses
+		out.evictionGuarded.Message += ". spec.eviction.unanswered is Refuse" + refuses
 	case "":
-		out.guard.Message += ". Unless the installation has another default, spec.eviction.unanswered is Refuse" + refuses
+		out.evictionGuarded.Message += ". Unless the installation has another default, spec.eviction.unanswered is Refuse" + refuses
 	}
 	return out
 }
@@ -82,28 +82,28 @@ func selectsPodsOfSet(in Input, pdb *policyv1.PodDisruptionBudget) bool {
 	return slices.ContainsFunc(in.IdleBlocks, func(b *Block) bool { return slices.Contains(b.selectedBy, pdb.Name) })
 }
 
-// evictionGuardedCondition returns the condition EvictionGuarded. taken is true if another object has the name of the set's PDB,
+// evictionGuardedCondition returns the condition EvictionGuarded. nameTaken is true if another object has the name of the set's PDB,
 // and others are the other PDBs that select the set's pods.
-func evictionGuardedCondition(name string, mode v1alpha1.PDBMode, taken bool, others []string) metav1.Condition {
+func evictionGuardedCondition(name string, mode v1alpha1.PDBMode, nameTaken bool, others []string) metav1.Condition {
 	whileUnanswered := "while the eviction webhook is down and spec.eviction.unanswered is PDB"
 	off := mode == v1alpha1.PDBNone
 	switch {
-	case taken:
-		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonPDBTaken, fmt.Sprintf(
+	case nameTaken:
+		return newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, reasonPDBTaken, fmt.Sprintf(
 			"PodDisruptionBudget %s exists and is not this set's, so the set has no PDB to refuse evictions %s; rename or delete it", name, whileUnanswered))
 	case len(others) > 0 && off:
-		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonOptedOut, fmt.Sprintf(
+		return newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, reasonOptedOut, fmt.Sprintf(
 			"spec.eviction.pdb is None: %s, PodDisruptionBudget %s decides alone", whileUnanswered, strings.Join(others, ", ")))
 	case len(others) > 0:
-		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonSecondPDB, fmt.Sprintf(
+		return newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, reasonSecondPDB, fmt.Sprintf(
 			"PodDisruptionBudget %s selects pods of this set too; Kubernetes fails every eviction of a pod with two PDBs %s. Delete it, or write spec.eviction.pdb: None",
 			strings.Join(others, ", "), whileUnanswered))
 	case off:
-		return newCondition(v1alpha1.ConditionEvictionGuarded, false, reasonOptedOut, "spec.eviction.pdb is None: "+whileUnanswered+", every eviction succeeds")
+		return newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, reasonOptedOut, "spec.eviction.pdb is None: "+whileUnanswered+", every eviction succeeds")
 	case mode == v1alpha1.PDBManaged:
-		return newCondition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "PodDisruptionBudget "+name+" allows one eviction at a time "+whileUnanswered)
+		return newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionTrue, reasonGuarded, "PodDisruptionBudget "+name+" allows one eviction at a time "+whileUnanswered)
 	}
-	return newCondition(v1alpha1.ConditionEvictionGuarded, true, reasonGuarded, "PodDisruptionBudget "+name+" refuses evictions "+whileUnanswered)
+	return newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionTrue, reasonGuarded, "PodDisruptionBudget "+name+" refuses evictions "+whileUnanswered)
 }
 
 func pdbMode(set *v1alpha1.LiStatefulSet) v1alpha1.PDBMode {
@@ -113,8 +113,8 @@ func pdbMode(set *v1alpha1.LiStatefulSet) v1alpha1.PDBMode {
 	return v1alpha1.PDBManaged
 }
 
-// minAvailable returns all pods but one, because node autoscalers request no eviction where a PDB allows none. It counts pods
-// that are still to be removed, and the replacement in a swap; otherwise each would allow one more eviction.
+// minAvailable returns the PDB's minAvailable: all pods but one, because node autoscalers request no eviction where a PDB allows none.
+// It counts pods that are still to be removed, and the replacement in a swap; otherwise each would allow one more eviction.
 // For DenyAll it returns more pods than there can be.
 func minAvailable(in Input) int32 {
 	if pdbMode(in.Set) == v1alpha1.PDBDenyAll {

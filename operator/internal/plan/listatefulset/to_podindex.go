@@ -28,8 +28,8 @@ type desired struct {
 	stored map[int32]v1alpha1.StagedIndex
 	// statefulPods has the newest StatefulPod of each index.
 	statefulPods map[int32]*v1alpha1.StatefulPod
-	// leaves has the indices whose pods are to leave their nodes.
-	leaves map[int32]bool
+	// leavesNode has the indices whose pods are to leave their nodes.
+	leavesNode map[int32]bool
 	// restored has the restart ids of Pods without an owner. Such a Pod is only adopted with the id that it has.
 	restored map[int32]string
 }
@@ -39,7 +39,7 @@ func readDesired(in Input) desired {
 		blocks:       make(map[int32]*v1alpha1.PodIndex, len(in.Indexes)),
 		stored:       make(map[int32]v1alpha1.StagedIndex, v1alpha1.BlockSize*len(in.Indexes)),
 		statefulPods: statefulpod.NewestByIndex(in.StatefulPods),
-		leaves:       map[int32]bool{},
+		leavesNode:   map[int32]bool{},
 		restored:     restoredRestarts(in.Pods),
 	}
 	for i := range in.Indexes {
@@ -49,7 +49,7 @@ func readDesired(in Input) desired {
 			s.stored[e.Index] = e
 		}
 		for m := range x.Spec.Maintenance {
-			s.leaves[x.Spec.Maintenance[m].Index] = true
+			s.leavesNode[x.Spec.Maintenance[m].Index] = true
 		}
 	}
 	return s
@@ -57,23 +57,23 @@ func readDesired(in Input) desired {
 
 // indexLimit returns the highest index in use, plus one. An index is in use if it is Present, or has a StatefulPod but no PodIndex.
 func (s desired) indexLimit(idle []*Block) int32 {
-	top := int32(0)
+	limit := int32(0)
 	for _, b := range idle {
 		for _, r := range b.wanted {
-			top = max(top, r.Last+1)
+			limit = max(limit, r.Last+1)
 		}
 	}
 	for i, e := range s.stored {
 		if e.Presence == v1alpha1.Present {
-			top = max(top, i+1)
+			limit = max(limit, i+1)
 		}
 	}
 	for i := range s.statefulPods {
 		if s.blocks[i/v1alpha1.BlockSize] == nil {
-			top = max(top, i+1)
+			limit = max(limit, i+1)
 		}
 	}
-	return top
+	return limit
 }
 
 // toPodIndexes makes each wanted index Present, with its Revision and restart id. Every other known index becomes
@@ -84,20 +84,21 @@ func toPodIndexes(in Input, s desired, l layout, r revisions) IndexChanges {
 		next[i/v1alpha1.BlockSize] = append(next[i/v1alpha1.BlockSize], desiredIndex(i, s, l, r))
 	}
 	var out IndexChanges
-	blocks := s.highestFirst(next)
-	if first, found := anchorBlock(in, s, l); found {
+	blocks := s.blocksHighestFirst(next)
+	if anchor, found := anchorBlock(in, s, l); found {
 		// Creates come before updates, so a missing block above the anchor would be written first. It waits for the next plan.
 		blocks = slices.DeleteFunc(blocks, func(b int32) bool {
-			wouldOvertake := b > first && s.blocks[b] == nil && s.blocks[first] != nil
-			return b == first || wouldOvertake
+			wouldOvertake := b > anchor && s.blocks[b] == nil && s.blocks[anchor] != nil
+			return b == anchor || wouldOvertake
 		})
-		blocks = slices.Insert(blocks, 0, first)
+		blocks = slices.Insert(blocks, 0, anchor)
 	}
 	for _, block := range blocks {
 		old := s.blocks[block]
 		indices := next[block]
 		switch {
 		case in.isIdleBlock(block):
+			// An idle block was not read, and needs no write.
 		case old == nil:
 			out.Create = append(out.Create, newPodIndex(in.Set, block, indices))
 		case old.Spec.SetGeneration != in.Set.Generation || !slices.Equal(old.Spec.Indices, indices):
@@ -127,9 +128,9 @@ func (s desired) knownIndices(l layout) []int32 {
 	return all
 }
 
-// highestFirst lists the blocks that exist or are needed. Even a set without pods needs block 0, which remembers the
+// blocksHighestFirst lists the blocks that exist or are needed. Even a set without pods needs block 0, which remembers the
 // set's generation.
-func (s desired) highestFirst(next map[int32][]v1alpha1.StagedIndex) []int32 {
+func (s desired) blocksHighestFirst(next map[int32][]v1alpha1.StagedIndex) []int32 {
 	blocks := slices.AppendSeq(slices.AppendSeq([]int32{0}, maps.Keys(next)), maps.Keys(s.blocks))
 	slices.SortFunc(blocks, func(a, b int32) int { return cmp.Compare(b, a) })
 	return slices.Compact(blocks)
@@ -139,7 +140,7 @@ func (s desired) highestFirst(next map[int32][]v1alpha1.StagedIndex) []int32 {
 func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedIndex {
 	old := s.stored[i]
 	switch {
-	case l.leaving[i]:
+	case l.keptReserved[i]:
 		old.Canary = ""
 		return old
 	case !l.wantsIndex(i):
@@ -148,7 +149,7 @@ func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedInde
 	pod := s.statefulPods[i]
 	return workload.Of(l.set).Member(l.set, workload.Member{
 		BySpec: v1alpha1.StagedIndex{Index: i, Presence: v1alpha1.Present, Canary: l.canary[i], Revision: r.revisionFor(l.canary[i], old, pod), Restart: restartOf(i, s, l)},
-		Pod:    pod, Available: pod != nil && countsAsAvailable(pod), Leaves: s.leaves[i],
+		Pod:    pod, Available: pod != nil && countsAsAvailable(pod), Leaves: s.leavesNode[i],
 	})
 }
 
@@ -158,11 +159,11 @@ func restartOf(i int32, s desired, l layout) string {
 	old := s.stored[i]
 	pod := s.statefulPods[i]
 	id := old.Restart
-	asked := ""
+	requested := ""
 	switch {
 	case l.restart != "" && (len(l.restarted) == 0 || l.restarted.Has(i)):
 		id = l.restart
-		asked = l.restart
+		requested = l.restart
 	case old.Presence != v1alpha1.Present && pod != nil:
 		id = pod.Spec.Restart // the index is wanted again before its StatefulPod was deleted
 	case old.Presence != v1alpha1.Present:
@@ -171,7 +172,7 @@ func restartOf(i int32, s desired, l layout) string {
 	if pod == nil {
 		return id
 	}
-	return l.remounts.restartID(pod, id, asked)
+	return l.remounts.restartID(pod, id, requested)
 }
 
 func newPodIndex(set *v1alpha1.LiStatefulSet, block int32, indices []v1alpha1.StagedIndex) v1alpha1.PodIndex {

@@ -68,8 +68,8 @@ func syncPVCOwner(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, 
 // pvcBelongsToSet reports whether a PVC with the set's label is the set's own: a StatefulPod uses it, or it was created for one
 // during the set's life. A PVC that an earlier set of the same name owns never belongs.
 func pvcBelongsToSet(set *v1alpha1.LiStatefulSet, c *corev1.PersistentVolumeClaim, used map[string]bool) bool {
-	made := c.CreationTimestamp.After(set.CreationTimestamp.Time) && isPVCNameOfSet(set, c.Name)
-	return (used[c.Name] || made) && !statefulpod.OwnedByEarlierSet(c, set.UID)
+	createdForSet := c.CreationTimestamp.After(set.CreationTimestamp.Time) && isPVCNameOfSet(set, c.Name)
+	return (used[c.Name] || createdForSet) && !statefulpod.OwnedByEarlierSet(c, set.UID)
 }
 
 // podNameSuffix matches what follows the set's name in a pod's name: an index, and perhaps a replacement number.
@@ -101,7 +101,7 @@ func pvcsAsWantedCondition(in Input) metav1.Condition {
 	for i := range in.Set.Spec.VolumeClaimTemplates {
 		wanted[in.Set.Spec.VolumeClaimTemplates[i].Name] = &in.Set.Spec.VolumeClaimTemplates[i]
 	}
-	var terminating, lines []string
+	var terminating, growing []string
 	for i := range in.StatefulPods {
 		if why := statefulpod.TerminatingPVCs(&in.StatefulPods[i]); why != "" {
 			if in.StatefulPods[i].Status.Available {
@@ -109,18 +109,18 @@ func pvcsAsWantedCondition(in Input) metav1.Condition {
 			}
 			terminating = append(terminating, in.StatefulPods[i].Name+": "+why)
 		} else if line := describePVCLag(&in.StatefulPods[i], wanted); line != "" {
-			lines = append(lines, line)
+			growing = append(growing, line)
 		}
 	}
 	slices.Sort(terminating)
-	slices.Sort(lines)
+	slices.Sort(growing)
 	switch {
 	case len(terminating) > 0:
-		return newCondition(v1alpha1.ConditionClaimsAsWanted, false, reasonPVCsWaiting, joinFew(append(terminating, lines...)))
-	case len(lines) > 0:
-		return newCondition(v1alpha1.ConditionClaimsAsWanted, false, reasonPVCsGrowing, joinFew(lines))
+		return newCondition(v1alpha1.ConditionClaimsAsWanted, metav1.ConditionFalse, reasonPVCsWaiting, joinFew(append(terminating, growing...)))
+	case len(growing) > 0:
+		return newCondition(v1alpha1.ConditionClaimsAsWanted, metav1.ConditionFalse, reasonPVCsGrowing, joinFew(growing))
 	}
-	return newCondition(v1alpha1.ConditionClaimsAsWanted, true, reasonPVCsAsWanted, "")
+	return newCondition(v1alpha1.ConditionClaimsAsWanted, metav1.ConditionTrue, reasonPVCsAsWanted, "")
 }
 
 // describePVCLag returns which PVC of a StatefulPod is smaller than its template, or what its expansion waits for; "" if none is.

@@ -45,6 +45,7 @@ func toRemounts(in Input, s desired) remounts {
 		since, waits := waitsForMount(p, growing)
 		switch {
 		case !waits:
+			// The pod has no growing PVC, or one that a restart would not resize.
 		case in.Now.Before(since.Add(onlineGrowth)):
 			out.next = earlierDeadline(out.next, since.Add(onlineGrowth))
 		default:

@@ -66,9 +66,9 @@ func toRevisions(in Input, s desired) revisions {
 	if r.problem != nil {
 		return r
 	}
-	last := map[string]string{}
+	lastOfCanary := map[string]string{}
 	for _, c := range in.Set.Status.Canaries {
-		last[c.Name] = c.Revision
+		lastOfCanary[c.Name] = c.Revision
 	}
 	for i := range in.Set.Spec.Canaries {
 		c := &in.Set.Spec.Canaries[i]
@@ -80,7 +80,7 @@ func toRevisions(in Input, s desired) revisions {
 			}
 			continue
 		}
-		r.canaries[c.Name] = a.includeRestartMarked(a.findOrCreate(t, last[c.Name]))
+		r.canaries[c.Name] = a.includeRestartMarked(a.findOrCreate(t, lastOfCanary[c.Name]))
 	}
 	r.create = a.create
 	return r
@@ -91,8 +91,10 @@ type archive struct {
 	in        Input
 	byName    map[string]*v1alpha1.Revision
 	byContent map[string][]string
-	desired   map[string]bool
-	create    []v1alpha1.Revision
+	// desired has the Revisions that a PodIndex names.
+	desired map[string]bool
+	// create are the Revisions that this plan adds.
+	create []v1alpha1.Revision
 }
 
 func newArchive(in Input, s desired) *archive {
@@ -134,8 +136,7 @@ func (a *archive) baselineRevision() (revision, *specProblem) {
 	if err != nil {
 		return revision{}, &specProblem{reasonTemplateInvalid, err.Error()}
 	}
-	r := a.findOrCreate(t, named.Name)
-	return r, nil
+	return a.findOrCreate(t, named.Name), nil
 }
 
 // listNames lists the set's Revisions, the one last used first.

@@ -44,7 +44,7 @@ func (s Scale) Empty() bool { return len(s.StatefulPods) == 0 && s.Pod == nil }
 func toScale(in Input, s desired, l layout) Scale {
 	replicas := Replicas(in.Set)
 	needed := false
-	behind := false
+	pdbIsBehind := false
 	for i := range in.PDBs {
 		b := &in.PDBs[i]
 		if !needsScale(b) || !selectsPodsOfSet(in, b) {
@@ -54,7 +54,7 @@ func toScale(in Input, s desired, l layout) Scale {
 		allowed := meta.FindStatusCondition(b.Status.Conditions, policyv1.DisruptionAllowedCondition)
 		syncFailed := allowed != nil && allowed.Reason == policyv1.SyncFailedReason
 		if b.Status.ExpectedPods < replicas || syncFailed {
-			behind = true
+			pdbIsBehind = true
 		}
 	}
 	if !needed {
@@ -62,7 +62,7 @@ func toScale(in Input, s desired, l layout) Scale {
 	}
 	out := Scale{}
 	first := firstStatefulPod(in, s, l)
-	write := func(p *v1alpha1.StatefulPod, n int32) {
+	setReplicas := func(p *v1alpha1.StatefulPod, n int32) {
 		if p.Spec.Replicas != n {
 			next := p.DeepCopy()
 			next.Spec.Replicas = n
@@ -70,14 +70,14 @@ func toScale(in Input, s desired, l layout) Scale {
 		}
 	}
 	if first != nil {
-		write(first, replicas)
+		setReplicas(first, replicas)
 	}
 	for i := range in.StatefulPods {
 		if p := &in.StatefulPods[i]; p != first {
-			write(p, 0)
+			setReplicas(p, 0)
 		}
 	}
-	if first != nil && (behind || first.Spec.Replicas != replicas) {
+	if first != nil && (pdbIsBehind || first.Spec.Replicas != replicas) {
 		out.markPod(in, first)
 	}
 	return out

@@ -64,8 +64,8 @@ func (s *services) planGoverningService(set *v1alpha1.LiStatefulSet, r revisions
 	name := set.GoverningService()
 	template := &r.baseline.template.Decoded
 	old := have[name]
-	named := set.Spec.ServiceName != ""
-	isMissingDefault := old == nil && !named
+	hasServiceName := set.Spec.ServiceName != ""
+	isMissingDefault := old == nil && !hasServiceName
 	isOwn := old != nil && name == set.Name && belongsToSet(set, old)
 	if isMissingDefault || isOwn {
 		s.applyIfNeeded(set, governingService(set), old)
@@ -76,7 +76,7 @@ func (s *services) planGoverningService(set *v1alpha1.LiStatefulSet, r revisions
 	switch {
 	case why == "", r.problem != nil, usesOtherSubdomain:
 		// There is nothing to report about the Service.
-	case named:
+	case hasServiceName:
 		s.noDNSNames = fmt.Sprintf("spec.serviceName: Service %s %s; for DNS names the pods need it with clusterIP: None and a selector of their labels", name, why)
 	default:
 		s.problem = &specProblem{reasonServiceTaken, fmt.Sprintf("Service %s exists and is not this set's, and it %s. "+
@@ -206,11 +206,11 @@ func serviceIsAsWanted(have, want *corev1.Service) bool {
 			return false
 		}
 	}
-	return appliedPorts(have) <= len(want.Spec.Ports)
+	return countAppliedPorts(have) <= len(want.Spec.Ports)
 }
 
-// appliedPorts returns how many ports of the Service we applied, according to its managedFields; 0 if those do not show it.
-func appliedPorts(have *corev1.Service) int {
+// countAppliedPorts returns how many ports of the Service we applied, according to its managedFields; 0 if those do not show it.
+func countAppliedPorts(have *corev1.Service) int {
 	for _, m := range have.ManagedFields {
 		if m.Manager != FieldOwner || m.Operation != metav1.ManagedFieldsOperationApply || m.FieldsV1 == nil {
 			continue

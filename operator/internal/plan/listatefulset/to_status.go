@@ -28,8 +28,8 @@ type facts struct {
 	revisions    revisions
 	indexChanges IndexChanges
 	services     services
-	// guard is the condition EvictionGuarded.
-	guard metav1.Condition
+	// evictionGuarded is the condition EvictionGuarded.
+	evictionGuarded metav1.Condition
 	// notAdopted has a message for each ownerless object that is not adopted.
 	notAdopted []string
 }
@@ -45,11 +45,15 @@ type view struct {
 	available int32
 	updated   int32
 	canaries  []v1alpha1.CanaryStatus
-	open      []*v1alpha1.Operation
-	late      []cause.Failure
-	pending   bool
-	conflict  string
-	override  overrideStatus
+	// open are the Operations that have not ended, sorted by name.
+	open []*v1alpha1.Operation
+	// late are the pods that are past the progress deadline.
+	late []cause.Failure
+	// pending is true if a Revision, a PodIndex or an Operation is still to be written.
+	pending bool
+	// conflict says how the application's sets disagree; empty if they agree.
+	conflict string
+	override overrideStatus
 }
 
 // toStatus returns the set's next status, and when it has to be computed again.
@@ -74,7 +78,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		Selector:           v1alpha1.LabelSet + "=" + in.Set.Name,
 		EverAvailable:      everAvailable(in, f),
 		RemovedPods:        old.RemovedPods,                         // the operation controller writes it
-		DecidedBy:          cmp.Or(old.DecidedBy, in.Set.Decider()), // and changes this
+		DecidedBy:          cmp.Or(old.DecidedBy, in.Set.Decider()), // the operation controller changes it
 		PolicyObject:       old.PolicyObject,
 		RemovedMembers:     action.StillRemoved(old.RemovedMembers, in.StatefulPods),
 		WouldHold:          old.WouldHold,
@@ -85,7 +89,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		Secrets:            old.Secrets,
 		Actions:            old.Actions,
 		Canaries:           v.canaries,
-		CanariesDoneAt:     v.canariesDone(old.CanariesDoneAt),
+		CanariesDoneAt:     v.canariesDoneSince(old.CanariesDoneAt),
 		Override:           v.override.activeOverride(),
 	}
 	problems := v.problemConditions(old.Conditions)
@@ -117,9 +121,10 @@ func (v *view) rootCause(next v1alpha1.LiStatefulSetStatus) *v1alpha1.RootCause 
 	return cause.New(in).Status()
 }
 
+// newView counts the pods and collects the open Operations, including those of idle blocks.
 func newView(in Input, f facts) *view {
 	if f.revisions.problem != nil {
-		f.revisions.baseline, f.revisions.canaries = lastWanted(in.Set)
+		f.revisions.baseline, f.revisions.canaries = revisionsFromStatus(in.Set)
 	}
 	v := &view{in: in, facts: f, wanted: Replicas(in.Set), exist: int32(len(f.desired.statefulPods)), ready: countReadyPods(in.Pods)}
 	v.countPods()
@@ -160,8 +165,8 @@ func countReadyPods(pods []corev1.Pod) int32 {
 	return n
 }
 
-// lastWanted returns the baseline and the canaries from the status, for a set whose spec has become invalid.
-func lastWanted(set *v1alpha1.LiStatefulSet) (revision, map[string]revision) {
+// revisionsFromStatus returns the baseline and the canaries from the status, for a set whose spec has become invalid.
+func revisionsFromStatus(set *v1alpha1.LiStatefulSet) (revision, map[string]revision) {
 	of := func(name string) revision { return revision{update: name, equal: map[string]bool{name: name != ""}} }
 	canaries := map[string]revision{}
 	for _, c := range set.Status.Canaries {
@@ -170,8 +175,9 @@ func lastWanted(set *v1alpha1.LiStatefulSet) (revision, map[string]revision) {
 	return of(set.Status.UpdateRevision), canaries
 }
 
+// countPods counts the wanted indices that are available, and those of them that are up to date. It also fills v.canaries.
 func (v *view) countPods() {
-	up := map[int32]bool{}
+	available := map[int32]bool{}
 	updated := map[int32]bool{}
 	for i := range v.in.StatefulPods {
 		p := &v.in.StatefulPods[i]
@@ -180,13 +186,13 @@ func (v *view) countPods() {
 		}
 		if countsAsAvailable(p) {
 			equal := v.facts.revisions.wantedOf(v.facts.layout.canary[p.Spec.Index]).equal
-			up[p.Spec.Index] = true
+			available[p.Spec.Index] = true
 			if equal[p.Status.PodRevision] && equal[p.Spec.Revision] {
 				updated[p.Spec.Index] = true
 			}
 		}
 	}
-	v.available = int32(len(up))
+	v.available = int32(len(available))
 	v.updated += int32(len(updated))
 	v.canaries = canaryStatuses(v.in.Set, v.facts, updated)
 }
@@ -214,9 +220,9 @@ func canaryStatuses(set *v1alpha1.LiStatefulSet, f facts, updated map[int32]bool
 	return all
 }
 
-// canariesDone returns since when every pod of every canary has been available at its Revision. It returns nil while one is not, or if no canary
+// canariesDoneSince returns since when every pod of every canary has been available at its Revision. It returns nil while one is not, or if no canary
 // has a pod.
-func (v *view) canariesDone(old *metav1.Time) *metav1.Time {
+func (v *view) canariesDoneSince(old *metav1.Time) *metav1.Time {
 	wanted := int32(0)
 	for _, c := range v.canaries {
 		if c.Revision == "" || c.Available < c.Wanted {
@@ -259,6 +265,7 @@ func (v *view) hasUnreservedWork() bool {
 	return false
 }
 
+// differsFromDesired reports whether the index's newest StatefulPod, which may be nil, is not as its PodIndex entry wants it.
 func differsFromDesired(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) bool {
 	if e.Presence == v1alpha1.Absent {
 		return pod != nil
@@ -297,9 +304,9 @@ func everAvailable(in Input, f facts) string {
 	if err != nil {
 		known = nil // written by somebody else: what the StatefulPods say is all that is known
 	}
-	waiting := stoppedIndices(in)
+	stopped := stoppedIndices(in)
 	for _, i := range in.withoutIdleIndices(indexrange.Indices(indexrange.Join(known))) {
-		if f.layout.wantsIndex(i) || f.desired.statefulPods[i] != nil || waiting[i] {
+		if f.layout.wantsIndex(i) || f.desired.statefulPods[i] != nil || stopped[i] {
 			kept[i] = true
 		}
 	}

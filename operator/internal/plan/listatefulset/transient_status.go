@@ -91,7 +91,7 @@ func operationLagsPod(in Input) bool {
 	return false
 }
 
-// podNamed returns nil if there is no such Pod.
+// podNamed returns the Pod of that name, or nil.
 func podNamed(pods []corev1.Pod, name string) *corev1.Pod {
 	for i := range pods {
 		if pods[i].Name == name {
