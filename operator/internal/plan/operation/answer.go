@@ -25,12 +25,12 @@ type SentRequest struct {
 func ProcessAnswer(asked SentRequest, answer acmrequest.Answer, lastDecisions map[Ref]LastDecision, now time.Time) ([]approval.Approval, map[Ref]LastDecision) {
 	decisions := strictestDecisions(answer.Decisions)
 	var approvals []approval.Approval
-	said := map[Ref]LastDecision{}
-	seen := map[string]bool{}
+	nextDecisions := map[Ref]LastDecision{}
+	usedIDs := map[string]bool{}
 	for _, i := range asked.Request.State.GetInstances() {
 		ref := Ref{i.Operation, i.Pod}
-		about, waits := asked.Pods[ref]
-		if !waits {
+		about, wasAsked := asked.Pods[ref]
+		if !wasAsked {
 			continue
 		}
 		old := lastDecisions[ref]
@@ -38,28 +38,28 @@ func ProcessAnswer(asked SentRequest, answer acmrequest.Answer, lastDecisions ma
 		switch {
 		case answer.Failure != "":
 			if i.State == acmv1.InstanceState_INSTANCE_STATE_WAITING {
-				said[ref] = systemDeferral(old, v1alpha1.Reason{Code: answer.Failure, Message: answer.Message})
+				nextDecisions[ref] = systemDeferral(old, v1alpha1.Reason{Code: answer.Failure, Message: answer.Message})
 			}
 		case !answered || wireStage(d.Stage) != i.Stage:
 			if i.State == acmv1.InstanceState_INSTANCE_STATE_WAITING {
-				said[ref] = systemDeferral(old, malformedAnswer("it has no decision for this pod and stage"))
+				nextDecisions[ref] = systemDeferral(old, malformedAnswer("it has no decision for this pod and stage"))
 			}
 		case d.Verdict == acmrequest.Approve:
 			a, why := toApproval(asked, i, d, about, now)
-			if why.Code == "" && seen[d.ID] {
+			if why.Code == "" && usedIDs[d.ID] {
 				why = malformedAnswer(fmt.Sprintf("decision id %s is used twice", d.ID))
 			}
 			if why.Code != "" {
-				said[ref] = systemDeferral(old, why)
+				nextDecisions[ref] = systemDeferral(old, why)
 				continue
 			}
-			seen[d.ID] = true
+			usedIDs[d.ID] = true
 			approvals = append(approvals, a)
 		default:
-			said[ref] = toRefusal(old, d, about, now)
+			nextDecisions[ref] = toRefusal(old, d, about, now)
 		}
 	}
-	return approvals, said
+	return approvals, nextDecisions
 }
 
 // strictestDecisions returns one decision per instance: the one that allows least. An unknown verdict counts as Defer.

@@ -17,18 +17,18 @@ type BlockingRule struct {
 }
 
 // afterRefusal returns the blocking rule after the decision d. A refusal with system reasons only, such as facts.stale, leaves it unchanged.
-func (h BlockingRule) afterRefusal(d acmrequest.Decision) BlockingRule {
+func (rule BlockingRule) afterRefusal(d acmrequest.Decision) BlockingRule {
 	if at := slices.IndexFunc(d.Reasons, acmrequest.ByPolicy); at >= 0 && d.Revision != "" {
 		return BlockingRule{Code: d.Reasons[at].Code, Revision: d.Revision}
 	}
-	return h
+	return rule
 }
 
 // liftedBy reports whether another revision of the policy has answered, and no longer gives the code.
-func (h BlockingRule) liftedBy(d acmrequest.Decision) bool {
+func (rule BlockingRule) liftedBy(d acmrequest.Decision) bool {
 	answered := d.Verdict == acmrequest.Approve || slices.ContainsFunc(d.Reasons, acmrequest.ByPolicy)
-	return h.Code != "" && answered && d.Revision != "" && d.Revision != h.Revision &&
-		!slices.ContainsFunc(d.Reasons, func(r v1alpha1.Reason) bool { return r.Code == h.Code })
+	return rule.Code != "" && answered && d.Revision != "" && d.Revision != rule.Revision &&
+		!slices.ContainsFunc(d.Reasons, func(r v1alpha1.Reason) bool { return r.Code == rule.Code })
 }
 
 // LiftedRules returns, by set, a message about a step that a rule blocked and that a new revision of the policy no longer blocks. That
@@ -37,9 +37,9 @@ func LiftedRules(asked SentRequest, answer acmrequest.Answer, lastDecisions map[
 	lifted := map[string]string{}
 	for _, d := range answer.Decisions {
 		ref := Ref{d.Operation, d.Pod}
-		if h := lastDecisions[ref].BlockedBy; h.liftedBy(d) {
+		if rule := lastDecisions[ref].BlockedBy; rule.liftedBy(d) {
 			lifted[setOf(asked, ref)] = fmt.Sprintf("%s held %s of Operation %s, and does not in revision %s of policy %s",
-				h.Code, d.Pod, d.Operation, d.Revision, asked.Request.Policy)
+				rule.Code, d.Pod, d.Operation, d.Revision, asked.Request.Policy)
 		}
 	}
 	return lifted

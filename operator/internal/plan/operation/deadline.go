@@ -96,14 +96,14 @@ func (snap *snapshot) nearDeadline(i *instance) bool {
 }
 
 // wakeForDeadline schedules a reconcile for when a waiting step gets near its deadline, and one for when its handover times out.
-func (snap *snapshot) wakeForDeadline(i *instance, consider func(time.Time)) {
+func (snap *snapshot) wakeForDeadline(i *instance, wakeAt func(time.Time)) {
 	if i.status.state != v1alpha1.Waiting {
 		return
 	}
 	if at := snap.forcedRemovalTime(i); !at.IsZero() {
-		consider(at.Add(-acmrequest.NearDeadline))
+		wakeAt(at.Add(-acmrequest.NearDeadline))
 	}
-	if i.handsOver() {
-		consider(i.lastDecision.WaitingSince.Add(handoverTimeout))
+	if i.inHandoverPrecheck() {
+		wakeAt(i.lastDecision.WaitingSince.Add(handoverTimeout))
 	}
 }

@@ -18,7 +18,7 @@ func (snap *snapshot) evictionLapsed(i *instance) bool {
 	if s == nil || x == nil {
 		return false
 	}
-	isForDrain := i.op.Spec.Type == v1alpha1.Disrupt || snap.updatedToLeave(i)
+	isForDrain := i.op.Spec.Type == v1alpha1.Disrupt || snap.isUpdatedOnlyToLeaveNode(i)
 	if !isForDrain || !maintenance.Lapsed(s) {
 		return false
 	}
@@ -35,7 +35,7 @@ func (snap *snapshot) usesEviction(i *instance) bool {
 	if i.set == nil {
 		return false
 	}
-	isForDrain := i.op.Spec.Type == v1alpha1.Disrupt || snap.updatedToLeave(i) || isDrainOnlyUpdate(i)
+	isForDrain := i.op.Spec.Type == v1alpha1.Disrupt || snap.isUpdatedOnlyToLeaveNode(i) || isDrainOnlyUpdate(i)
 	return isForDrain && !snap.isForced(i)
 }
 
@@ -69,11 +69,11 @@ func (snap *snapshot) evictionObstacle(i *instance) v1alpha1.Reason {
 }
 
 // wakeForEviction schedules the reconciles at which a refused eviction is checked again.
-func (snap *snapshot) wakeForEviction(i *instance, consider func(time.Time)) {
+func (snap *snapshot) wakeForEviction(i *instance, wakeAt func(time.Time)) {
 	if r := i.lastDecision.Reasons; len(r) > 0 && (r[0].Kind == v1alpha1.KindPDB || r[0].Kind == v1alpha1.KindSecondPDB) {
-		consider(snap.in.Now.Add(pdbRetry))
+		wakeAt(snap.in.Now.Add(pdbRetry))
 	}
 	if s := i.statefulPod(); s != nil && s.Status.EvictionRefused != nil {
-		consider(statefulpod.NextEviction(s.Status.EvictionRefused))
+		wakeAt(statefulpod.NextEviction(s.Status.EvictionRefused))
 	}
 }

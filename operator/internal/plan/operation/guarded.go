@@ -11,9 +11,9 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// acceptRecreatedPod returns the change that approves a guarded Pod as its controller created it, after the previous Pod failed or a
+// recreatedPodChange returns the change that approves a guarded Pod as its controller created it, after the previous Pod failed or a
 // person deleted it; nil if none is needed. The status must name this very Pod: a lagging cache may still show the previous one.
-func (snap *snapshot) acceptRecreatedPod(s *v1alpha1.StatefulPod) *change {
+func (snap *snapshot) recreatedPodChange(s *v1alpha1.StatefulPod) *change {
 	pod := snap.pods[s.Name]
 	if workload.OfPod(s).Creates() || pod == nil || s.Status.PodUID != string(pod.UID) {
 		return nil
@@ -53,7 +53,7 @@ func (snap *snapshot) guardedPodObstacle(i *instance) v1alpha1.Reason {
 	case i.op.Spec.Type == v1alpha1.Disrupt && kind.ComesBackAt(i.set, s) != s.Spec.Revision:
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
 			"it would come back at revision %s, so the eviction waits until that update is approved; see: kubectl get op", kind.ComesBackAt(i.set, s))}
-	case i.op.Spec.Type == v1alpha1.Deployment && snap.updatedToLeave(i):
+	case i.op.Spec.Type == v1alpha1.Deployment && snap.isUpdatedOnlyToLeaveNode(i):
 		return snap.lowerIndexObstacle(i)
 	case i.op.Spec.Type == v1alpha1.Deployment:
 		// With OrderedReady the Pod would not be recreated before the lower ordinals are Ready (processReplica in Kubernetes).
@@ -73,8 +73,8 @@ func (snap *snapshot) uncreatedPodsObstacle(i *instance) v1alpha1.Reason {
 		"%s has yet to create %d of its pods; the update waits until they exist", workload.FactsOf(i.set).Creator, n)}
 }
 
-// updatedToLeave reports whether a pod is updated only because it leaves its node: OnDelete or a partition would leave it as it is.
-func (snap *snapshot) updatedToLeave(i *instance) bool {
+// isUpdatedOnlyToLeaveNode reports whether a pod is updated only because it leaves its node: OnDelete or a partition would leave it as it is.
+func (snap *snapshot) isUpdatedOnlyToLeaveNode(i *instance) bool {
 	return i.op.Spec.Type == v1alpha1.Deployment && !workload.Of(i.set).RollsOut(i.set, i.spec.Index) && snap.leavesNode(i)
 }
 

@@ -35,12 +35,12 @@ func newHardCap(limit int32) *hardCap {
 }
 
 // hasRoomFor reports whether the cap still holds with the index unavailable. An index that is unavailable already is not counted twice.
-func (b *hardCap) hasRoomFor(i indexKey) bool {
-	n := int32(len(b.unavailable))
-	if !b.unavailable[i] {
+func (c *hardCap) hasRoomFor(i indexKey) bool {
+	n := int32(len(c.unavailable))
+	if !c.unavailable[i] {
 		n++
 	}
-	return n <= b.max
+	return n <= c.max
 }
 
 // caps are the hard caps that a removal has to pass together.
@@ -65,13 +65,13 @@ func (c *caps) unitOf(i indexKey) indexKey {
 // hasRoomFor reports whether the index may be taken down now. If not, it also returns a message that names the full cap.
 // An index that was taken out of service under an approval is counted already.
 func (c *caps) hasRoomFor(i indexKey) (bool, string) {
-	b := c.sets[i.set]
-	if b == nil {
+	setCap := c.sets[i.set]
+	if setCap == nil {
 		return false, fmt.Sprintf("set %s is not known", i.set)
 	}
-	if !b.hasRoomFor(c.unitOf(i)) {
+	if !setCap.hasRoomFor(c.unitOf(i)) {
 		return false, fmt.Sprintf("maxUnavailable reached for set %s (%d of %d); waiting for a pod to become available",
-			i.set, len(b.unavailable), b.max)
+			i.set, len(setCap.unavailable), setCap.max)
 	}
 	if !c.application.hasRoomFor(c.unitOf(i)) {
 		return false, fmt.Sprintf("maxUnavailable reached for the application (%d of %d); waiting for a pod to become available",
@@ -83,16 +83,16 @@ func (c *caps) hasRoomFor(i indexKey) (bool, string) {
 // markUnavailable counts an index against the caps. That is for a wanted index that has been available once and is not now,
 // and for an index whose removal is in flight.
 func (c *caps) markUnavailable(i indexKey) {
-	if b := c.sets[i.set]; b != nil {
-		b.unavailable[c.unitOf(i)] = true
+	if setCap := c.sets[i.set]; setCap != nil {
+		setCap.unavailable[c.unitOf(i)] = true
 	}
 	c.application.unavailable[c.unitOf(i)] = true
 }
 
-// countCaps returns the caps, with all indices that are unavailable or in flight now.
+// countCaps returns the caps, with all indices that are unavailable or in flight now. It also fills snap.uncreated.
 func (snap *snapshot) countCaps() *caps {
 	c := &caps{sets: map[string]*hardCap{}, application: newHardCap(snap.applicationMaxUnavailable()), nodeUnits: snap.nodeUnits()}
-	for _, n := range snap.names {
+	for _, n := range snap.setNames {
 		c.sets[n] = newHardCap(snap.maxUnavailable(n))
 		counted := snap.everAvailable(n, snap.wanted[n])
 		snap.uncreated[n] = len(snap.wanted[n]) - len(counted)
@@ -102,10 +102,10 @@ func (snap *snapshot) countCaps() *caps {
 			}
 		}
 	}
-	for place, list := range snap.byIndex {
+	for key, list := range snap.byIndex {
 		for _, s := range list {
 			if statefulpod.GrantDisruptsPod(s.Spec.Grant) && snap.grantInFlight(s) {
-				c.markUnavailable(place)
+				c.markUnavailable(key)
 			} else if at := snap.unwantedPodDownAt(s); at.After(c.uncountedLoss) {
 				c.uncountedLoss = at
 			}
@@ -132,10 +132,10 @@ func (snap *snapshot) unwantedPodDownAt(s *v1alpha1.StatefulPod) time.Time {
 	return s.Status.Since.Add(time.Second) // it is stored in whole seconds
 }
 
-// predatesLoss reports whether an approval to take a pod down was requested before caps.uncountedLoss. The policy may then not have
-// seen that other pod go down.
-func (snap *snapshot) predatesLoss(h *approval.Tracked, down bool) bool {
-	return h != nil && costsAvailability(h.Stage) && !down && h.At.Before(snap.caps.uncountedLoss)
+// predatesUncountedLoss reports whether an approval to take a pod down was requested before caps.uncountedLoss. The policy may then not have
+// seen that other pod go down. It is false if the approval is nil, or its own pod is down anyway.
+func (snap *snapshot) predatesUncountedLoss(tracked *approval.Tracked, down bool) bool {
+	return tracked != nil && costsAvailability(tracked.Stage) && !down && tracked.At.Before(snap.caps.uncountedLoss)
 }
 
 // grantInFlight reports whether the StatefulPod's grant counts against the caps: it is not finished, and its instance neither waits
@@ -160,16 +160,17 @@ func (snap *snapshot) grantInFlight(s *v1alpha1.StatefulPod) bool {
 // everywhere for a moment is no reason to restart everything.
 const minDownBeforeRepair = 30 * time.Second
 
-// hasNothingToLose reports whether a pod that is down is missing or terminating, or has been down for minDownBeforeRepair.
+// hasNothingToLose reports whether a pod that is down is missing or terminating, has no status yet, or has been down for
+// minDownBeforeRepair.
 func (snap *snapshot) hasNothingToLose(s *v1alpha1.StatefulPod) bool {
 	if s == nil || snap.pods[s.Name] == nil || snap.pods[s.Name].DeletionTimestamp != nil {
 		return true
 	}
-	seen := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionAvailable)
-	if seen == nil {
+	available := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionAvailable)
+	if available == nil {
 		return true
 	}
-	return seen.Status != metav1.ConditionTrue && snap.in.Now.Sub(seen.LastTransitionTime.Time) >= minDownBeforeRepair
+	return available.Status != metav1.ConditionTrue && snap.in.Now.Sub(available.LastTransitionTime.Time) >= minDownBeforeRepair
 }
 
 // isCapExempt reports whether the instance may go on although the caps are full. Repairing pods that are down costs no availability, however
@@ -185,11 +186,11 @@ func (snap *snapshot) isCapExempt(i *instance, down bool) bool {
 // freesQuotaForOthers reports whether all other pods that are down wait for quota. They cannot come back before this scale-in frees some.
 func (snap *snapshot) freesQuotaForOthers(i *instance) bool {
 	found := false
-	for place := range snap.caps.application.unavailable {
-		if place == i.indexKey() {
+	for key := range snap.caps.application.unavailable {
+		if key == i.indexKey() {
 			continue
 		}
-		list := snap.byIndex[place]
+		list := snap.byIndex[key]
 		if len(list) != 1 {
 			return false
 		}
@@ -198,7 +199,7 @@ func (snap *snapshot) freesQuotaForOthers(i *instance) bool {
 		if !awaitsPod {
 			return false
 		}
-		refusal := cmp.Or(statefulpod.CreationRefusal(s), workload.FactsOf(snap.sets[place.set]).Refused)
+		refusal := cmp.Or(statefulpod.CreationRefusal(s), workload.FactsOf(snap.sets[key.set]).Refused)
 		if !statefulpod.OverQuota(refusal) {
 			return false
 		}
@@ -244,7 +245,7 @@ func (snap *snapshot) whyGrantOvertaken(i *instance) string {
 	if i.status.state != v1alpha1.Granted || i.status.todo != todoNothing || g == nil || g.Operation != i.op.Name || i.set == nil {
 		return ""
 	}
-	if snap.predatesLoss(i.currentSide().approval, g.Repair) {
+	if snap.predatesUncountedLoss(i.currentSide().approval, g.Repair) {
 		return defaultMessages[acmrequest.CodeCapFull]
 	}
 	return snap.whyCapFull(i, g.Stage, g.Repair)

@@ -12,8 +12,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// takesDown reports whether a stage counts in the history. A pod that is out of service counts since an earlier stage.
-func takesDown(stage v1alpha1.Stage, outOfService bool) bool {
+// countsAsTakeDown reports whether a stage counts in the history. A pod that is out of service counts since an earlier stage.
+func countsAsTakeDown(stage v1alpha1.Stage, outOfService bool) bool {
 	return costsAvailability(stage) && !outOfService
 }
 
@@ -34,8 +34,8 @@ func (snap *snapshot) withTakeDown(times []metav1.MicroTime, at time.Time) []met
 // StatefulPod's TakenDownAt to the set's status.removedPods.
 func (snap *snapshot) preserveHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
 	set := snap.sets[s.Spec.Set]
-	kept := func(r v1alpha1.RemovedPod) bool { return r.UID == string(s.UID) }
-	if !slices.ContainsFunc(s.Spec.TakenDownAt, snap.isWithinHistory) || slices.ContainsFunc(set.Status.RemovedPods, kept) {
+	isCopy := func(r v1alpha1.RemovedPod) bool { return r.UID == string(s.UID) }
+	if !slices.ContainsFunc(s.Spec.TakenDownAt, snap.isWithinHistory) || slices.ContainsFunc(set.Status.RemovedPods, isCopy) {
 		return true
 	}
 	// A plan writes each set at most once. If it writes this one already, a later plan makes the copy.
@@ -71,7 +71,7 @@ func (snap *snapshot) withIdleTakeDowns(times []int64, since int64) []int64 {
 }
 
 // buildHistory returns when pods were approved to go down, newest first. It includes the approvals that are not recorded yet.
-func (snap *snapshot) buildHistory(held []*approval.Tracked) *acmv1.History {
+func (snap *snapshot) buildHistory(approvals []*approval.Tracked) *acmv1.History {
 	byUID := map[string][]metav1.MicroTime{}
 	for _, set := range snap.sets {
 		for _, r := range set.Status.RemovedPods {
@@ -91,8 +91,8 @@ func (snap *snapshot) buildHistory(held []*approval.Tracked) *acmv1.History {
 			}
 		}
 	}
-	for _, a := range held {
-		if s := snap.statefulPods[a.Pod]; a.Phase == approval.Received && s != nil && takesDown(a.Stage, s.Spec.OutOfService) {
+	for _, a := range approvals {
+		if s := snap.statefulPods[a.Pod]; a.Phase == approval.Received && s != nil && countsAsTakeDown(a.Stage, s.Spec.OutOfService) {
 			h.Approved = append(h.Approved, a.At.UnixMicro())
 		}
 	}

@@ -46,19 +46,19 @@ type LastDecision struct {
 }
 
 // Code returns the first reason's code, or "" if there is no reason.
-func (w LastDecision) Code() string {
-	if len(w.Reasons) == 0 {
+func (last LastDecision) Code() string {
+	if len(last.Reasons) == 0 {
 		return ""
 	}
-	return w.Reasons[0].Code
+	return last.Reasons[0].Code
 }
 
 // systemCode returns the first reason's code, or "" if a policy rule gave that reason.
-func (w LastDecision) systemCode() string {
-	if len(w.Reasons) == 0 {
+func (last LastDecision) systemCode() string {
+	if len(last.Reasons) == 0 {
 		return ""
 	}
-	return acmrequest.SystemCode(w.Reasons[0])
+	return acmrequest.SystemCode(last.Reasons[0])
 }
 
 // Input is what one reconcile has read of an application. It is read-only. Objects that belong to none of the sets by owner

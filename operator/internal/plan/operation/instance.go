@@ -26,7 +26,8 @@ type instance struct {
 	// ref names the pod that the stage is about.
 	ref          Ref
 	lastDecision LastDecision
-	key          string
+	// key is the denialKey of the stage.
+	key string
 	// inRequest is true if the request asks the ACM for a decision about the instance.
 	inRequest bool
 	// prechecked is true once the instance's precheck has ended.
@@ -149,7 +150,7 @@ func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
 	if i.isRebuild() {
 		return desiredIf(present && isRebuildDesired(i.old.statefulPod))
 	}
-	var same bool
+	var stillDesired bool
 	if i.op.Spec.Cause == v1alpha1.CauseRestore {
 		// A lost Pod is restored at its approved revision. Any other change comes afterwards, or replaces the restore.
 		e.Revision = ""
@@ -159,25 +160,25 @@ func (snap *snapshot) desiredChangeOf(i *instance) desiredChange {
 	}
 	switch i.op.Spec.Type {
 	case v1alpha1.ScaleIn:
-		same = !present
+		stillDesired = !present
 	case v1alpha1.ScaleOut:
-		same = present && e.Revision == target.Revision
+		stillDesired = present && e.Revision == target.Revision
 	case v1alpha1.Deployment:
-		same = present && e.Revision == target.Revision && e.Restart == target.Restart
+		stillDesired = present && e.Revision == target.Revision && e.Restart == target.Restart
 	case v1alpha1.Disrupt:
-		same = present && snap.hasMaintenanceRequest(x, i, maintenance.Temporary)
+		stillDesired = present && snap.hasMaintenanceRequest(x, i, maintenance.Temporary)
 	case v1alpha1.SwapPods:
 		// A replacement that cannot come up at its revision must not stand in the way of one that can.
-		stale := target.Revision != e.Revision && i.old.statefulPod != nil && target.Revision != i.old.statefulPod.Spec.Revision
+		revisionIsStale := target.Revision != e.Revision && i.old.statefulPod != nil && target.Revision != i.old.statefulPod.Spec.Revision
 		// A pod of a lost node does not restart with empty volumes while it still has its data.
-		kept := i.op.Spec.Cause == v1alpha1.CauseNodeLost && i.old.statefulPod != nil && !i.old.statefulPod.Status.NodeLocal
-		same = present && !stale && !kept && !i.replacementIsStranded() && snap.hasMaintenanceRequest(x, i, maintenance.Permanent)
+		hasItsData := i.op.Spec.Cause == v1alpha1.CauseNodeLost && i.old.statefulPod != nil && !i.old.statefulPod.Status.NodeLocal
+		stillDesired = present && !revisionIsStale && !hasItsData && !i.replacementIsStranded() && snap.hasMaintenanceRequest(x, i, maintenance.Permanent)
 	}
-	return desiredIf(same)
+	return desiredIf(stillDesired)
 }
 
-func desiredIf(same bool) desiredChange {
-	if same {
+func desiredIf(stillDesired bool) desiredChange {
+	if stillDesired {
 		return changeDesired
 	}
 	return changeCalledOff
@@ -206,7 +207,7 @@ func NodeGroupOf(s *v1alpha1.LiStatefulSet) v1alpha1.NodeGroupMode {
 func (snap *snapshot) denialKey(i *instance, stage v1alpha1.Stage) string {
 	target := &i.op.Spec.Target
 	key := string(i.op.UID) + "/" + strconv.Itoa(int(i.spec.Index)) + "/" + string(stage) + "/" + target.Revision + "/" + target.Restart
-	if snap.askedAsLoss(i) {
+	if snap.askedAsDiskLoss(i) {
 		key += "/loss"
 	}
 	if snap.askedAsRebuild(i) {
@@ -217,28 +218,28 @@ func (snap *snapshot) denialKey(i *instance, stage v1alpha1.Stage) string {
 
 // lastDecisionOf returns the last decision about a stage of the instance: from memory, or else from the stored status.
 func (snap *snapshot) lastDecisionOf(i *instance, stage v1alpha1.Stage, forReplacement bool) LastDecision {
-	b := &i.storedStatus
+	stored := &i.storedStatus
 	if last, ok := snap.in.LastDecisions[Ref{i.op.Name, i.podName(forReplacement)}]; ok && (last.Stage == stage || last.Stage == "") {
-		if last.WaitingSince.IsZero() && b.Stage == stage && b.WaitingSince != nil { // the answer came while its block was idle
-			last.WaitingSince = b.WaitingSince.Time
+		if last.WaitingSince.IsZero() && stored.Stage == stage && stored.WaitingSince != nil { // the answer came while its block was idle
+			last.WaitingSince = stored.WaitingSince.Time
 		}
 		return last
 	}
-	if b.Stage != stage {
+	if stored.Stage != stage {
 		return LastDecision{Stage: stage}
 	}
 	last := LastDecision{
-		Stage: stage, Verdict: acmrequest.Verdict(b.Verdict), DecisionID: b.DecisionID, Reasons: withoutFailedAction(b.Reasons), Needs: b.Needs,
-		Key: b.Key, DenialToken: b.DenialToken, MaxPreparing: b.MaxPreparing,
+		Stage: stage, Verdict: acmrequest.Verdict(stored.Verdict), DecisionID: stored.DecisionID, Reasons: withoutFailedAction(stored.Reasons), Needs: stored.Needs,
+		Key: stored.Key, DenialToken: stored.DenialToken, MaxPreparing: stored.MaxPreparing,
 	}
 	if last.Verdict == acmrequest.Deny {
 		last.BlockedBy.Code = last.Code()
 	}
-	if b.RetryAt != nil {
-		last.RetryAt = b.RetryAt.Time
+	if stored.RetryAt != nil {
+		last.RetryAt = stored.RetryAt.Time
 	}
-	if b.WaitingSince != nil {
-		last.WaitingSince = b.WaitingSince.Time
+	if stored.WaitingSince != nil {
+		last.WaitingSince = stored.WaitingSince.Time
 	}
 	return last
 }

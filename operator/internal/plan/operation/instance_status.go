@@ -129,10 +129,12 @@ func singlePodStatus(v view) status {
 	g := v.ownGrant()
 	switch {
 	case g == nil, g.Stage == v1alpha1.StageDrain && !statefulpod.HasOpenGrant(v.statefulPod):
+		// No stage is granted yet, or the pod is out of service and the next stage needs an approval.
 		return ungrantedStatus(v)
 	case g.Stage == v1alpha1.StageRelease && v.podWasRecreated():
 		return status{state: v1alpha1.Succeeded, stage: g.Stage}
 	case g.Stage == v1alpha1.StageRelease && !statefulpod.HasOpenGrant(v.statefulPod):
+		// The PVCs are gone, so only the StatefulPod is left to delete.
 		return status{state: v1alpha1.Acting, stage: g.Stage, todo: todoRemove}
 	case !statefulpod.HasOpenGrant(v.statefulPod):
 		return status{state: v1alpha1.Succeeded, stage: g.Stage}
@@ -151,14 +153,14 @@ func (v *view) podWasRecreated() bool {
 // openGrantStatus returns the status of an instance with an open grant.
 func openGrantStatus(v view) status {
 	g := v.statefulPod.Spec.Grant
-	gone := g.Stage == v1alpha1.StageDrain && (v.pod == nil || string(v.pod.UID) != g.PodUID)
+	drainedPodIsGone := g.Stage == v1alpha1.StageDrain && (v.pod == nil || string(v.pod.UID) != g.PodUID)
 	evidence := statefulpod.EvidenceOf(v.statefulPod, v.pod)
 	switch {
-	case gone, evidence == statefulpod.Changed, v.statefulPod.Status.Impossible == g.Decision:
+	case drainedPodIsGone, evidence == statefulpod.Changed, v.statefulPod.Status.Impossible == g.Decision:
 		// The ACM evaluated another Pod, or the approved change is impossible. A late delete of the other Pod cannot
 		// hit this Pod.
 		return status{
-			state: v1alpha1.Granted, stage: g.Stage, todo: todoRevokeGrant, noCallInFlight: true, podChanged: gone || evidence == statefulpod.Changed, code: acmrequest.CodeStateChanged,
+			state: v1alpha1.Granted, stage: g.Stage, todo: todoRevokeGrant, noCallInFlight: true, podChanged: drainedPodIsGone || evidence == statefulpod.Changed, code: acmrequest.CodeStateChanged,
 		}
 	case evidence == statefulpod.Acted:
 		return actedStatus(v)
@@ -173,15 +175,15 @@ func (v *view) ownGrant() *v1alpha1.Grant { return v.side.grantFor(v.operation) 
 
 // ungrantedStatus returns the status of an instance without an open grant of its own.
 func ungrantedStatus(v view) status {
-	taken := v.statefulPod != nil && v.ownGrant() == nil && statefulpod.HasOpenGrant(v.statefulPod)
+	grantedToOther := v.statefulPod != nil && v.ownGrant() == nil && statefulpod.HasOpenGrant(v.statefulPod)
 	switch {
 	case v.statefulPod == nil && v.kind == v1alpha1.ScaleIn && v.absent:
 		return status{state: v1alpha1.Succeeded, stage: cmp.Or(v.storedStage, v1alpha1.StageRemove)}
 	case v.statefulPod == nil && v.kind != v1alpha1.ScaleOut:
 		return missingStatefulPodStatus(v)
-	case taken && v.kind == v1alpha1.ScaleIn && v.desiredChange == changeDesired && v.removedByOtherScaleIn():
+	case grantedToOther && v.kind == v1alpha1.ScaleIn && v.desiredChange == changeDesired && v.removedByOtherScaleIn():
 		return stoppedStatus(v)
-	case taken && v.storedState.InFlight() && !v.onlyInterrupted():
+	case grantedToOther && v.storedState.InFlight() && !v.onlyInterrupted():
 		return status{state: v1alpha1.Superseded, stage: v.storedStage, supersededBy: v.statefulPod.Spec.Grant.Operation}
 	case v.restore && v.pod != nil && v.pod.DeletionTimestamp == nil:
 		// Another Operation has restored the Pod, perhaps one that has not finished and never will.
@@ -253,7 +255,8 @@ func (v *view) canLeaveService() bool {
 		statefulpod.AvailabilityOf(v.statefulPod, v.pod, v.now).Available
 }
 
-// missingStatefulPodStatus returns the status of an instance whose StatefulPod is not in the cache.
+// missingStatefulPodStatus returns the status of an instance whose StatefulPod is not in the cache: Withdrawn once a live read has
+// proven it absent, and Waiting until then.
 func missingStatefulPodStatus(v view) status {
 	if v.absent {
 		return status{state: v1alpha1.Withdrawn, stage: v.storedStage}
@@ -291,8 +294,8 @@ func alreadyAsDesired(v view) bool {
 // atTarget reports whether the StatefulPod is approved as an update wants it, and its Pod, if any, matches. A Pod that an earlier leader
 // created late may be outdated.
 func atTarget(v *view) bool {
-	made := v.pod == nil || statefulpod.AtApproved(v.statefulPod, v.pod)
-	return made && v.statefulPod.Spec.Revision == v.target.Revision && v.statefulPod.Spec.Restart == v.target.Restart
+	podMatches := v.pod == nil || statefulpod.AtApproved(v.statefulPod, v.pod)
+	return podMatches && v.statefulPod.Spec.Revision == v.target.Revision && v.statefulPod.Spec.Restart == v.target.Restart
 }
 
 // actedStatus returns the status of an instance whose grant was carried out. It runs to its end, or is superseded while its pod is down anyway.
@@ -301,9 +304,9 @@ func atTarget(v *view) bool {
 func actedStatus(v view) status {
 	g := v.statefulPod.Spec.Grant
 	st := status{state: v1alpha1.Acting, stage: g.Stage}
-	going := v.pod != nil && string(v.pod.UID) == g.PodUID && (g.Stage == v1alpha1.StageRemove || v.pod.DeletionTimestamp != nil)
+	oldPodRemains := v.pod != nil && string(v.pod.UID) == g.PodUID && (g.Stage == v1alpha1.StageRemove || v.pod.DeletionTimestamp != nil)
 	switch {
-	case g.Stage == v1alpha1.StageDrain, g.Stage == v1alpha1.StageRelease, going:
+	case g.Stage == v1alpha1.StageDrain, g.Stage == v1alpha1.StageRelease, oldPodRemains:
 		return st
 	case v.statefulPod.Spec.State == v1alpha1.Stopped:
 		return stoppedStatus(v)
@@ -336,6 +339,7 @@ func stoppedStatus(v view) status {
 	case v.rules.deletesPVCs && v.desiredChange == changeDesired:
 		return v.waitForStage(v1alpha1.StageRelease)
 	case v.rules.deletesPVCs && v.desiredChange == changeUnknown:
+		// The PodIndex has to show first whether the PVCs are still to be deleted.
 		return st
 	}
 	st.todo = todoRemove
@@ -347,36 +351,39 @@ func stoppedStatus(v view) status {
 func notActedStatus(v view) status {
 	g := v.statefulPod.Spec.Grant
 	granted := status{state: v1alpha1.Granted}
-	back := status{state: v1alpha1.Granted, todo: todoRevokeGrant, code: acmrequest.CodeGrantExpired}
+	revoke := status{state: v1alpha1.Granted, todo: todoRevokeGrant, code: acmrequest.CodeGrantExpired}
 	abandoned := v.pod != nil && v.pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision
 	// These calls are harmless when they arrive late: a Pod that is created is found and sent to the ACM, and a Pod that goes out of
 	// service is put back.
-	harmless := g.Stage == v1alpha1.StageAdd || g.Stage == v1alpha1.StageDrain
+	harmlessIfLate := g.Stage == v1alpha1.StageAdd || g.Stage == v1alpha1.StageDrain
 	switch {
 	case abandoned, g.Session != v.session && g.Stage == v1alpha1.StageAdd:
-		back.noCallInFlight = true
-		return back
+		revoke.noCallInFlight = true
+		return revoke
 	case g.Session != v.session:
 		// The last leader's call may still arrive, until the Pod is marked as abandoned.
 		return granted
 	case v.approval == nil:
-		back.noCallInFlight = true
-		return back
+		// This term no longer tracks the approval, so nobody will act on the grant.
+		revoke.noCallInFlight = true
+		return revoke
 	case v.approval.Phase == approval.Acted:
+		// The API server has accepted the call, and the cache does not show that yet.
 		return status{state: v1alpha1.Acting}
-	case !v.approval.Revocable() && harmless && v.approval.Expired(v.now):
-		back.noCallInFlight = true
-		return back
+	case !v.approval.Revocable() && harmlessIfLate && v.approval.Expired(v.now):
+		revoke.noCallInFlight = true
+		return revoke
 	case !v.approval.Revocable():
+		// The call is in flight, or its outcome is unknown.
 		return granted
 	case statefulpod.EvictionRefused(v.statefulPod):
-		back.code = acmrequest.CodeEvictionRefused
-		return back
+		revoke.code = acmrequest.CodeEvictionRefused
+		return revoke
 	case v.approval.Expired(v.now):
-		return back
+		return revoke
 	case v.desiredChange == changeCalledOff, statefulpod.Recovered(v.statefulPod, v.pod):
-		back.code = acmrequest.CodeStateChanged
-		return back
+		revoke.code = acmrequest.CodeStateChanged
+		return revoke
 	}
 	return granted
 }

@@ -22,12 +22,12 @@ type lock struct {
 
 // lockOn returns the lock on an index, or nil if the index is free. A swap holds the lock while the index has two
 // StatefulPods. Otherwise the grant on the oldest StatefulPod holds it, until that grant's instance has ended.
-func (snap *snapshot) lockOn(place indexKey) *lock {
-	list := snap.byIndex[place]
+func (snap *snapshot) lockOn(key indexKey) *lock {
+	list := snap.byIndex[key]
 	if len(list) == 0 {
 		return nil
 	}
-	for _, i := range snap.swaps[place] {
+	for _, i := range snap.swaps[key] {
 		if len(list) > 1 && !i.status.state.Ended() && i.replacement.statefulPod != nil {
 			return &lock{i.op.Name, v1alpha1.SwapPods, i.spec.Pod, i}
 		}
@@ -40,34 +40,34 @@ func (snap *snapshot) lockOn(place indexKey) *lock {
 	if snap.isComplete(g.Operation) && !statefulpod.HasOpenGrant(s) {
 		return nil
 	}
-	held := &lock{g.Operation, g.Type, s.Name, snap.instanceOf(g.Operation, s.Name)}
+	current := &lock{g.Operation, g.Type, s.Name, snap.instanceOf(g.Operation, s.Name)}
 	switch {
-	case held.by != nil && held.by.status.state.Ended():
+	case current.by != nil && current.by.status.state.Ended():
 		return nil
-	case held.by != nil:
-		return held
+	case current.by != nil:
+		return current
 	case !statefulpod.HasOpenGrant(s):
 		return nil
 	case snap.in.OperationsGone[g.Operation] && statefulpod.EvidenceOf(s, snap.pods[s.Name]) == statefulpod.Acted:
 		return nil
 	}
-	return held
+	return current
 }
 
 // yieldsLockTo reports whether the instance that holds the lock gives it up to another instance that is approved. It does where it
-// would otherwise wait for a Pod that may never be available. It never does while it is Acting.
-func (snap *snapshot) yieldsLockTo(held, to *instance) bool {
+// would otherwise wait for a Pod that may never be available. It never does while it is Acting, and a swap or a nil holder never does.
+func (snap *snapshot) yieldsLockTo(holder, to *instance) bool {
 	kind := to.op.Spec.Type
 	removesForGood := kind == v1alpha1.SwapPods || kind == v1alpha1.ScaleIn
 	switch {
-	case held == nil || held.op.Spec.Type == v1alpha1.SwapPods:
+	case holder == nil || holder.op.Spec.Type == v1alpha1.SwapPods:
 		return false
-	case held.status.state == v1alpha1.Holding:
+	case holder.status.state == v1alpha1.Holding:
 		return removesForGood
-	case held.status.state == v1alpha1.Verifying && !snap.isAvailable(held.old.statefulPod):
-		s := &held.old.statefulPod.Spec
+	case holder.status.state == v1alpha1.Verifying && !snap.isAvailable(holder.old.statefulPod):
+		s := &holder.old.statefulPod.Spec
 		target := &to.op.Spec.Target
-		keepsRevision := held.op.Spec.Type == v1alpha1.Disrupt || held.op.Spec.Cause == v1alpha1.CauseRestore
+		keepsRevision := holder.op.Spec.Type == v1alpha1.Disrupt || holder.op.Spec.Cause == v1alpha1.CauseRestore
 		changesPod := s.Revision != target.Revision || s.Restart != target.Restart
 		repairs := kind == v1alpha1.Deployment && keepsRevision && changesPod
 		return removesForGood || kind == v1alpha1.Disrupt || repairs
@@ -76,8 +76,8 @@ func (snap *snapshot) yieldsLockTo(held, to *instance) bool {
 }
 
 // restoresSwapReplacement reports whether the instance only recreates the lost replacement of the swap that holds the lock.
-func restoresSwapReplacement(i *instance, held *lock) bool {
-	return i.op.Spec.Cause == v1alpha1.CauseRestore && held.kind == v1alpha1.SwapPods && held.pod != i.spec.Pod
+func restoresSwapReplacement(i *instance, current *lock) bool {
+	return i.op.Spec.Cause == v1alpha1.CauseRestore && current.kind == v1alpha1.SwapPods && current.pod != i.spec.Pod
 }
 
 // mayOverwriteGrant reports whether an instance may overwrite the StatefulPod's grant. The grant must be the instance's own, or
@@ -135,10 +135,10 @@ func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 			return v1alpha1.Reason{Code: acmrequest.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, paused, i.set.PausedBy())}
 		}
 	}
-	held := snap.lockOn(i.indexKey())
-	lockedByOther := held != nil && held.operation != i.op.Name
-	if lockedByOther && !snap.yieldsLockTo(held.by, i) && !restoresSwapReplacement(i, held) {
-		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s is changing the pod; waiting for it to end", held.operation)}
+	current := snap.lockOn(i.indexKey())
+	lockedByOther := current != nil && current.operation != i.op.Name
+	if lockedByOther && !snap.yieldsLockTo(current.by, i) && !restoresSwapReplacement(i, current) {
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf("Operation %s is changing the pod; waiting for it to end", current.operation)}
 	}
 	name := i.podName(i.status.forReplacement)
 	if i.statefulPod() == nil && snap.foreignNames[name] {
@@ -201,12 +201,12 @@ func (snap *snapshot) noteScaleIn(s *v1alpha1.StatefulPod) {
 
 // otherScaleInObstacle blocks a scale-in while another one holds a lock in the set: a set loses one pod at a time.
 func (snap *snapshot) otherScaleInObstacle(i *instance) v1alpha1.Reason {
-	for _, place := range snap.scaledIn {
-		if place.set != i.op.Spec.Set || place.index == i.spec.Index {
+	for _, key := range snap.scaledIn {
+		if key.set != i.op.Spec.Set || key.index == i.spec.Index {
 			continue
 		}
-		if held := snap.lockOn(place); held != nil && held.kind == v1alpha1.ScaleIn {
-			message := fmt.Sprintf("Operation %s removes %s; a set scales in one pod at a time, so this pod waits for that to end", held.operation, held.pod)
+		if current := snap.lockOn(key); current != nil && current.kind == v1alpha1.ScaleIn {
+			message := fmt.Sprintf("Operation %s removes %s; a set scales in one pod at a time, so this pod waits for that to end", current.operation, current.pod)
 			if s := i.statefulPod(); s != nil && snap.isDown(s) {
 				// The policy may hold the other one because this pod is down, and nobody repairs a pod that is not wanted.
 				message += "; to have this pod repaired first, scale out again"

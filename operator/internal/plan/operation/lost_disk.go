@@ -23,9 +23,9 @@ func (snap *snapshot) losesDisk(i *instance) bool {
 	return node != nil && snap.in.Drainers.LosesDisk(i.old.statefulPod, i.old.pod, node) && !snap.isForced(i)
 }
 
-// askedAsLoss reports whether the present request is about the loss. The step needs its own approval first, in a precheck:
+// askedAsDiskLoss reports whether the present request is about the loss. The step needs its own approval first, in a precheck:
 // a team's rules for disruptions and updates must hold on these nodes too, and the node may stay after all.
-func (snap *snapshot) askedAsLoss(i *instance) bool {
+func (snap *snapshot) askedAsDiskLoss(i *instance) bool {
 	return snap.losesDisk(i) && i.prechecked
 }
 
@@ -52,8 +52,8 @@ func (snap *snapshot) anotherPodStaysUp(i *instance) bool {
 	staysUp := func(s *v1alpha1.StatefulPod) bool {
 		return snap.isAvailable(s) && !statefulpod.HasOpenGrant(s) && snap.pods[s.Name].Spec.NodeName != i.old.pod.Spec.NodeName
 	}
-	for place, list := range snap.byIndex {
-		if snap.desired[place].Presence == v1alpha1.Present && slices.ContainsFunc(list, staysUp) {
+	for key, list := range snap.byIndex {
+		if snap.desired[key].Presence == v1alpha1.Present && slices.ContainsFunc(list, staysUp) {
 			return true
 		}
 	}

@@ -14,8 +14,8 @@ type nodeGroup struct{ set, node string }
 
 // groupByNode groups the live disruptions by set and node, and notes the nodes that have a denied step.
 func (snap *snapshot) groupByNode() {
-	snap.groups = map[nodeGroup][]*instance{}
-	snap.denied = map[string]*instance{}
+	snap.disruptionGroups = map[nodeGroup][]*instance{}
+	snap.deniedByNode = map[string]*instance{}
 	for _, i := range snap.instances {
 		node := i.op.Spec.Target.Node
 		if node == "" || i.status.state.Ended() {
@@ -23,10 +23,10 @@ func (snap *snapshot) groupByNode() {
 		}
 		if i.op.Spec.Type == v1alpha1.Disrupt {
 			g := nodeGroup{i.op.Spec.Set, node}
-			snap.groups[g] = append(snap.groups[g], i)
+			snap.disruptionGroups[g] = append(snap.disruptionGroups[g], i)
 		}
 		if i.status.state == v1alpha1.Denied {
-			snap.denied[node] = i
+			snap.deniedByNode[node] = i
 		}
 	}
 	snap.countPodsWaitingForNode()
@@ -36,7 +36,7 @@ func (snap *snapshot) groupByNode() {
 // The caps count such a group as one pod.
 func (snap *snapshot) nodeUnits() map[indexKey]indexKey {
 	units := map[indexKey]indexKey{}
-	for g, list := range snap.groups {
+	for g, list := range snap.disruptionGroups {
 		if s := snap.sets[g.set]; s == nil || NodeGroupOf(s) != v1alpha1.NodeGroupTogether {
 			continue
 		}
@@ -54,7 +54,7 @@ func (snap *snapshot) nodeUnits() map[indexKey]indexKey {
 // set with nodeGroup Together, and otherwise its own.
 func (snap *snapshot) capIndexOf(i *instance) indexKey {
 	if i.op.Spec.Type == v1alpha1.Disrupt && !i.isRebuild() && NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether {
-		return snap.groups[nodeGroup{i.op.Spec.Set, i.op.Spec.Target.Node}][0].indexKey()
+		return snap.disruptionGroups[nodeGroup{i.op.Spec.Set, i.op.Spec.Target.Node}][0].indexKey()
 	}
 	return i.indexKey()
 }
@@ -62,7 +62,7 @@ func (snap *snapshot) capIndexOf(i *instance) indexKey {
 // extraUnavailable returns how many more pods of a set may be down than maxUnavailable says, because those of one node count as one.
 func (snap *snapshot) extraUnavailable(set string) int32 {
 	var peak int32
-	for g, list := range snap.groups {
+	for g, list := range snap.disruptionGroups {
 		if s := snap.sets[set]; g.set == set && s != nil && NodeGroupOf(s) == v1alpha1.NodeGroupTogether {
 			peak = max(peak, int32(len(list))-1)
 		}
@@ -73,14 +73,14 @@ func (snap *snapshot) extraUnavailable(set string) int32 {
 // wholeNodeObstacle blocks all pods of a node if they cannot all leave, since half a drain is of no use.
 func (snap *snapshot) wholeNodeObstacle(i *instance) v1alpha1.Reason {
 	node := i.op.Spec.Target.Node
-	if d := snap.denied[node]; d != nil && d != i {
+	if denied := snap.deniedByNode[node]; denied != nil && denied != i {
 		return v1alpha1.Reason{Code: acmrequest.CodeNodeDenied, Message: fmt.Sprintf(
-			"%s may not leave node %s (%s); the drain cannot finish, so this pod stays too until that denial ends", d.spec.Pod, node, d.lastDecision.Code())}
+			"%s may not leave node %s (%s); the drain cannot finish, so this pod stays too until that denial ends", denied.spec.Pod, node, denied.lastDecision.Code())}
 	}
 	if i.set == nil || NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether || !snap.nodeIsBeingEmptied(i) {
 		return v1alpha1.Reason{}
 	}
-	size := snap.waiting[nodeGroup{i.set.Name, node}]
+	size := snap.podsWaitingForNode[nodeGroup{i.set.Name, node}]
 	limit := snap.maxUnavailable(i.set.Name)
 	if size <= limit {
 		return v1alpha1.Reason{}
@@ -99,18 +99,18 @@ func (snap *snapshot) nodeIsBeingEmptied(i *instance) bool {
 // countPodsWaitingForNode counts, for each group, the set's pods that are down together once the node is emptied: those that can run
 // nowhere else. It also counts pods that nobody has evicted yet, since kubectl drain evicts each pod in its own time.
 func (snap *snapshot) countPodsWaitingForNode() {
-	snap.waiting = map[nodeGroup]int32{}
+	snap.podsWaitingForNode = map[nodeGroup]int32{}
 	for _, s := range snap.statefulPods {
 		g := nodeGroup{s.Spec.Set, s.Status.Node}
 		wanted := snap.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Present
-		if len(snap.groups[g]) > 0 && wanted && maintenance.On(s, g.node) && maintenance.WaitsForNode(snap.sets[g.set], s) {
-			snap.waiting[g]++
+		if len(snap.disruptionGroups[g]) > 0 && wanted && maintenance.On(s, g.node) && maintenance.WaitsForNode(snap.sets[g.set], s) {
+			snap.podsWaitingForNode[g]++
 		}
 	}
-	for g := range snap.groups {
+	for g := range snap.disruptionGroups {
 		for _, b := range snap.in.Idle {
 			if b.set == g.set {
-				snap.waiting[g] += b.waitsFor[g.node]
+				snap.podsWaitingForNode[g] += b.waitsFor[g.node]
 			}
 		}
 	}
@@ -127,28 +127,28 @@ func (snap *snapshot) maxSwapsObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	var open int32
-	first := ""
-	before := true
+	firstPod := ""
+	isAhead := true
 	for _, o := range snap.instances {
 		if o == i {
-			before = false
+			isAhead = false
 		}
 		// Those that wait before this one count too: an application must not prepare for two where one may come.
-		waitsAhead := before && o.status.state == v1alpha1.Waiting
+		waitsAhead := isAhead && o.status.state == v1alpha1.Waiting
 		counts := o.swapHasBegun() || waitsAhead
 		if o.op.Spec.Type != v1alpha1.SwapPods || o.op.Spec.Set != i.op.Spec.Set || o.status.state.Ended() || !counts {
 			continue
 		}
 		open++
-		if first == "" {
-			first = o.spec.Pod
+		if firstPod == "" {
+			firstPod = o.spec.Pod
 		}
 	}
 	if open < limit {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodeSwaps, Message: fmt.Sprintf(
-		"%d of at most %d pods of set %s are being moved (%s); waiting for a move to end", open, limit, i.op.Spec.Set, first)}
+		"%d of at most %d pods of set %s are being moved (%s); waiting for a move to end", open, limit, i.op.Spec.Set, firstPod)}
 }
 
 // swapHasBegun reports whether a stage of the swap was approved and not taken back.

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// placeWait is how long a pod waits for an open node. It must end: Karpenter and cluster-autoscaler add a node only for a Pod
+	// openNodeWait is how long a pod waits for an open node. It must end: Karpenter and cluster-autoscaler add a node only for a Pod
 	// that the scheduler has found unschedulable.
-	placeWait = 10 * time.Minute
-	// placeRetry is when to read the nodes again meanwhile. No watch of them reaches an application.
-	placeRetry = 3 * time.Second
+	openNodeWait = 10 * time.Minute
+	// openNodeRetry is when to read the nodes again meanwhile. No watch of them reaches an application.
+	openNodeRetry = 3 * time.Second
 )
 
 // NeedsNodes reports whether the plan needs Input.Nodes.
@@ -38,7 +38,7 @@ func (snap *snapshot) noOpenNodeObstacle(i *instance) v1alpha1.Reason {
 	if !snap.movesToOtherNode(i) || snap.isForced(i) || snap.nearDeadline(i) {
 		return v1alpha1.Reason{}
 	}
-	until := snap.leaveRequestedAt(i).Add(placeWait)
+	until := snap.leaveRequestedAt(i).Add(openNodeWait)
 	if !snap.in.Now.Before(until) || !allNodesClosed(snap.in.Nodes, i.old.pod) {
 		return v1alpha1.Reason{}
 	}
@@ -53,12 +53,12 @@ func (snap *snapshot) movesToOtherNode(i *instance) bool {
 	if i.set == nil || !workload.Of(i.set).Creates() || i.old.pod == nil || snap.isDown(s) || snap.nodeIsGone(i) {
 		return false
 	}
-	elsewhere := !maintenance.WaitsForNode(i.set, s) && !s.Status.NodeBound
+	canRunElsewhere := !maintenance.WaitsForNode(i.set, s) && !s.Status.NodeBound
 	switch i.op.Spec.Type {
 	case v1alpha1.Deployment:
-		return elsewhere && i.status.stage != v1alpha1.StageUpdate && snap.nodeIsBeingEmptied(i)
+		return canRunElsewhere && i.status.stage != v1alpha1.StageUpdate && snap.nodeIsBeingEmptied(i)
 	case v1alpha1.Disrupt:
-		return elsewhere
+		return canRunElsewhere
 	case v1alpha1.SwapPods:
 		return removesFirst(i.set) && i.replacement.statefulPod == nil
 	}
@@ -68,7 +68,7 @@ func (snap *snapshot) movesToOtherNode(i *instance) bool {
 // leaveRequestedAt returns when the pod was asked to leave its node. A rollout may have begun long before the drain.
 func (snap *snapshot) leaveRequestedAt(i *instance) time.Time {
 	at := i.op.CreationTimestamp.Time
-	for _, o := range snap.groups[nodeGroup{i.op.Spec.Set, i.old.pod.Spec.NodeName}] {
+	for _, o := range snap.disruptionGroups[nodeGroup{i.op.Spec.Set, i.old.pod.Spec.NodeName}] {
 		if o.spec.Index == i.spec.Index && o.op.CreationTimestamp.After(at) {
 			at = o.op.CreationTimestamp.Time
 		}
@@ -78,16 +78,16 @@ func (snap *snapshot) leaveRequestedAt(i *instance) time.Time {
 
 // allNodesClosed reports whether the Pod selects other nodes than its own, and all selected nodes are being emptied, its own too.
 func allNodesClosed(nodes []corev1.Node, pod *corev1.Pod) bool {
-	others := false
+	selectsOtherNode := false
 	for i := range nodes {
 		if n := &nodes[i]; statefulpod.PodSelectsNode(pod, n) {
 			if !maintenance.IsBeingEmptied(n, pod.Spec.Tolerations) {
 				return false
 			}
-			others = others || n.Name != pod.Spec.NodeName
+			selectsOtherNode = selectsOtherNode || n.Name != pod.Spec.NodeName
 		}
 	}
-	return others
+	return selectsOtherNode
 }
 
 // isForced reports whether an override forces the instance. No override forces the deletion of a rebuild's PVCs.

@@ -129,8 +129,8 @@ func TestHasPlace(t *testing.T) {
 		"there is no other node":         {func(w *store) { w.Nodes = w.Nodes[:1] }, false},
 		"nodes may not be read":          {func(w *store) { w.Nodes = nil }, false},
 		"the pod is down":                {func(w *store) { w.pod("db-0").Status.Conditions[0].Status = corev1.ConditionFalse }, false},
-		"the wait is nearly over":        {func(w *store) { w.Now = w.Now.Add(placeWait - time.Second) }, true},
-		"only a Pending Pod gets a node": {func(w *store) { w.Now = w.Now.Add(placeWait) }, false},
+		"the wait is nearly over":        {func(w *store) { w.Now = w.Now.Add(openNodeWait - time.Second) }, true},
+		"only a Pending Pod gets a node": {func(w *store) { w.Now = w.Now.Add(openNodeWait) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := marked(maintenance.Temporary)
@@ -143,7 +143,7 @@ func TestHasPlace(t *testing.T) {
 				return
 			}
 			require.Equal(t, []string{"db-0 Waiting node.no_place"}, states(p, w, op))
-			require.Equal(t, w.Now.Add(placeRetry), p.Wake)
+			require.Equal(t, w.Now.Add(openNodeRetry), p.Wake)
 		})
 	}
 

@@ -18,10 +18,10 @@ func (snap *snapshot) lowerIndexObstacle(i *instance) v1alpha1.Reason {
 	if i.set == nil || i.set.Spec.PodManagementPolicy != appsv1.OrderedReadyPodManagement || i.op.Spec.Cause == v1alpha1.CauseRestore {
 		return v1alpha1.Reason{}
 	}
-	missing, known := snap.missing[i.set.Name]
+	missing, known := snap.unavailableIndices[i.set.Name]
 	if !known {
 		missing = slices.DeleteFunc(slices.Clone(snap.wanted[i.set.Name]), func(index int32) bool { return snap.indexAvailable(indexKey{i.set.Name, index}) })
-		snap.missing[i.set.Name] = missing
+		snap.unavailableIndices[i.set.Name] = missing
 	}
 	if lower, _ := slices.BinarySearch(missing, i.spec.Index); lower > 0 {
 		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
@@ -42,9 +42,9 @@ func (snap *snapshot) kubernetesWouldWait(i *instance) bool {
 	if i.set.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement {
 		return true
 	}
-	for place := range snap.caps.application.unavailable {
+	for key := range snap.caps.application.unavailable {
 		isUpdated := func(other *v1alpha1.StatefulPod) bool { return other.Spec.Revision == i.op.Spec.Target.Revision }
-		if place.set == i.set.Name && place.index > i.spec.Index && slices.ContainsFunc(snap.byIndex[place], isUpdated) {
+		if key.set == i.set.Name && key.index > i.spec.Index && slices.ContainsFunc(snap.byIndex[key], isUpdated) {
 			return true
 		}
 	}

@@ -49,9 +49,9 @@ func (snap *snapshot) othersChangedSinceDelete(s *v1alpha1.StatefulPod) bool {
 		}
 	}
 	// An earlier release has recorded nothing, and of a large application not all pods are read.
-	then := s.Annotations[v1alpha1.AnnotationDeletionWishAmong]
-	if then == "" || len(snap.in.Idle) > 0 {
+	recordedHash := s.Annotations[v1alpha1.AnnotationDeletionWishAmong]
+	if recordedHash == "" || len(snap.in.Idle) > 0 {
 		return false
 	}
-	return then != guard.HashOfOtherPods(snap.in.Pods, s.Name)
+	return recordedHash != guard.HashOfOtherPods(snap.in.Pods, s.Name)
 }

@@ -42,7 +42,7 @@ func (snap *snapshot) planReturns(p *Plan) {
 			if why.Code == acmrequest.CodeEvictionRefused {
 				why = i.statefulPod().Status.EvictionRefused.Reason
 			}
-			p.Returns = append(p.Returns, snap.revertGrant(i.statefulPodToRevert(), i.status, i.ref, why))
+			p.Returns = append(p.Returns, snap.buildReturn(i.statefulPodToRevert(), i.status, i.ref, why))
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 		}
 	}
@@ -56,7 +56,7 @@ func (snap *snapshot) planReturns(p *Plan) {
 		if st.todo == todoRevokeGrant || g.Replacement != "" {
 			st.noCallInFlight = st.noCallInFlight || g.Replacement != ""
 			why := v1alpha1.Reason{Code: acmrequest.CodeStateChanged, Message: fmt.Sprintf("Operation %s is gone", g.Operation)}
-			p.Returns = append(p.Returns, snap.revertGrant(s, st, Ref{g.Operation, s.Name}, why))
+			p.Returns = append(p.Returns, snap.buildReturn(s, st, Ref{g.Operation, s.Name}, why))
 		}
 	}
 }
@@ -71,8 +71,8 @@ func (i *instance) statefulPodToRevert() *v1alpha1.StatefulPod {
 	return i.statefulPod()
 }
 
-// revertGrant returns the write that restores the spec from before the StatefulPod's grant.
-func (snap *snapshot) revertGrant(s *v1alpha1.StatefulPod, st status, ref Ref, why v1alpha1.Reason) Return {
+// buildReturn returns the write that restores the spec from before the StatefulPod's grant.
+func (snap *snapshot) buildReturn(s *v1alpha1.StatefulPod, st status, ref Ref, why v1alpha1.Reason) Return {
 	next := s.DeepCopy()
 	g := next.Spec.Grant
 	restorePreviousSpec(next)
@@ -100,9 +100,9 @@ func (snap *snapshot) planRemovals(p *Plan) {
 func (snap *snapshot) planForget(p *Plan) {
 	open := snap.openDecisions()
 	for i := range snap.in.Held {
-		h := &snap.in.Held[i]
-		if h.Phase != approval.Received && !open[h.Decision] && h.Expired(snap.in.Now) {
-			p.Forget = append(p.Forget, h.Decision)
+		tracked := &snap.in.Held[i]
+		if tracked.Phase != approval.Received && !open[tracked.Decision] && tracked.Expired(snap.in.Now) {
+			p.Forget = append(p.Forget, tracked.Decision)
 		}
 	}
 }
@@ -120,43 +120,43 @@ func (snap *snapshot) openDecisions() map[string]bool {
 
 // planWake sets p.Wake to the next moment at which time alone changes the plan.
 func (snap *snapshot) planWake(p *Plan) {
-	consider := func(t time.Time) {
+	wakeAt := func(t time.Time) {
 		if t.After(snap.in.Now) && (p.Wake.IsZero() || t.Before(p.Wake)) {
 			p.Wake = t
 		}
 	}
 	for _, t := range snap.refreshAt {
-		consider(t)
+		wakeAt(t)
 	}
 	for _, r := range snap.in.Refused {
-		consider(r.Until)
+		wakeAt(r.Until)
 	}
 	for i := range snap.in.Held {
-		if h := &snap.in.Held[i]; h.Phase != approval.Acted {
-			consider(h.Deadline)
+		if tracked := &snap.in.Held[i]; tracked.Phase != approval.Acted {
+			wakeAt(tracked.Deadline)
 		}
 	}
 	for _, i := range snap.instances {
 		if i.status.state == v1alpha1.Denied {
-			consider(i.lastDecision.RetryAt)
+			wakeAt(i.lastDecision.RetryAt)
 		}
 		if i.status.state == v1alpha1.Waiting && i.lastDecision.systemCode() == acmrequest.CodeNoPlace {
-			consider(snap.in.Now.Add(placeRetry))
+			wakeAt(snap.in.Now.Add(openNodeRetry))
 		}
-		snap.wakeForEviction(i, consider)
-		snap.wakeForTurn(i, consider)
-		snap.wakeForDeadline(i, consider)
+		snap.wakeForEviction(i, wakeAt)
+		snap.wakeForTurn(i, wakeAt)
+		snap.wakeForDeadline(i, wakeAt)
 		if s := i.statefulPod(); s != nil && s.Spec.OutOfService {
-			consider(i.stateSince(snap.in.Now).Add(trafficDrainTimeout(i.set)))
+			wakeAt(i.stateSince(snap.in.Now).Add(trafficDrainTimeout(i.set)))
 		}
 	}
-	snap.wakeForRebuilds(consider)
+	snap.wakeForRebuilds(wakeAt)
 	for _, s := range snap.statefulPods {
 		if s.Spec.MinReadySeconds == 0 && !statefulpod.HasOpenGrant(s) {
 			continue // time alone does not make it available
 		}
 		if in := statefulpod.AvailabilityOf(s, snap.pods[s.Name], snap.in.Now).In; in > 0 {
-			consider(snap.in.Now.Add(in))
+			wakeAt(snap.in.Now.Add(in))
 		}
 	}
 }

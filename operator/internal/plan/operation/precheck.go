@@ -13,7 +13,7 @@ import (
 // A swap that adds its replacement first would hand leadership over only once the copy is complete. Near a deadline that is too
 // late. So its precheck asks about a disruption of the old pod, for which the policy names the handover as a need.
 //
-// A step that loses a local disk has a precheck too; see askedAsLoss.
+// A step that loses a local disk has a precheck too; see askedAsDiskLoss.
 
 // handoverTimeout is how long a swap's replacement waits for a handover. Nobody may be there to carry it out.
 const handoverTimeout = 30 * time.Second
@@ -48,12 +48,12 @@ func (snap *snapshot) needsHandover(i *instance) bool {
 	return snap.nearDeadline(i) && !snap.isForced(i)
 }
 
-// handsOver reports whether the instance waits in the precheck of a swap.
-func (i *instance) handsOver() bool { return i.status.precheck }
+// inHandoverPrecheck reports whether the instance waits in the precheck of a swap.
+func (i *instance) inHandoverPrecheck() bool { return i.status.precheck }
 
 // inPrecheck reports whether an approval of the instance's present request only ends its precheck.
 func (snap *snapshot) inPrecheck(i *instance) bool {
-	return i.handsOver() || (snap.losesDisk(i) && !snap.askedAsLoss(i))
+	return i.inHandoverPrecheck() || (snap.losesDisk(i) && !snap.askedAsDiskLoss(i))
 }
 
 // endPrecheck moves the instance on to the request whose approval counts. The precheck's own approval lasts until the deadline.
@@ -67,7 +67,7 @@ func (snap *snapshot) endPrecheck(i *instance, deadline time.Time) {
 // precheckExpired reports whether the loss of a disk has waited for longer than the step's own approval lasts. A window for
 // disruptions may have closed meanwhile.
 func (snap *snapshot) precheckExpired(i *instance) bool {
-	return snap.askedAsLoss(i) && !snap.in.Now.Before(i.lastDecision.PrecheckExpires)
+	return snap.askedAsDiskLoss(i) && !snap.in.Now.Before(i.lastDecision.PrecheckExpires)
 }
 
 // repeatPrecheck restarts the precheck, so that the next request asks about the step under its own type again.
@@ -81,9 +81,9 @@ func (snap *snapshot) repeatPrecheck(i *instance) {
 // askedType returns the type under which the ACM is asked about the instance.
 func (snap *snapshot) askedType(i *instance) v1alpha1.OperationType {
 	switch {
-	case i.handsOver():
+	case i.inHandoverPrecheck():
 		return v1alpha1.Disrupt
-	case snap.askedAsLoss(i), snap.askedAsRebuild(i):
+	case snap.askedAsDiskLoss(i), snap.askedAsRebuild(i):
 		return v1alpha1.SwapPods
 	}
 	return i.op.Spec.Type

@@ -16,17 +16,19 @@ import (
 const maxActionName = 63
 
 // needsAreWithheld reports whether the ACM omits the step's needs, because other pods are being prepared.
-func (w LastDecision) needsAreWithheld() bool {
-	return slices.ContainsFunc(w.Reasons, func(r v1alpha1.Reason) bool { return acmrequest.SystemCode(r) == acmrequest.CodePreparing })
+func (last LastDecision) needsAreWithheld() bool {
+	return slices.ContainsFunc(last.Reasons, func(r v1alpha1.Reason) bool { return acmrequest.SystemCode(r) == acmrequest.CodePreparing })
 }
 
 // needsSince returns when each of the step's needs first appeared, including those of the last decision. It returns nil once the
 // step gives up its preparation.
 func (snap *snapshot) needsSince(i *instance) map[string]metav1.Time {
+	// A swap adds one pod and removes another. The stored needs of the one are not those of the other.
+	storedIsForSamePod := (i.storedStatus.Stage == v1alpha1.StageAdd) == (i.status.stage == v1alpha1.StageAdd)
 	var since map[string]metav1.Time
 	if last, remembered := snap.in.LastDecisions[i.ref]; remembered {
 		since = last.NeedsSince
-	} else if (i.storedStatus.Stage == v1alpha1.StageAdd) == (i.status.stage == v1alpha1.StageAdd) { // a swap adds one pod, and removes another
+	} else if storedIsForSamePod {
 		since = i.storedStatus.NeedsSince
 	}
 	if len(since)+len(i.lastDecision.Needs) == 0 || !i.keepsPreparation() {
@@ -93,7 +95,7 @@ func (snap *snapshot) actionRecords() (all []v1alpha1.ActionRecord) {
 	if snap.in.Policy != nil {
 		all = slices.Clip(snap.in.Policy.Status.Actions)
 	}
-	for _, name := range snap.names {
+	for _, name := range snap.setNames {
 		all = append(all, snap.sets[name].Status.Actions...)
 	}
 	return all

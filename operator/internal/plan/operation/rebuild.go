@@ -46,7 +46,7 @@ func (snap *snapshot) askedCause(i *instance) string {
 	switch {
 	case snap.askedAsRebuild(i):
 		return v1alpha1.CauseRebuild
-	case i.isRebuild(): // the way back restarts a member that still serves from its old volumes
+	case i.isRebuild(): // the rollback of a canceled rebuild restarts a member that still serves from its old volumes
 		return v1alpha1.CauseRestart
 	}
 	return i.op.Spec.Cause
@@ -106,7 +106,7 @@ func rebuildStatus(v view) status {
 func (snap *snapshot) rebuildChanges() map[string]*change {
 	changes := map[string]*change{}
 	for _, i := range snap.instances {
-		if c := snap.rebuildForNode(i); c != nil {
+		if c := snap.changeForNodeRebuild(i); c != nil {
 			changes[i.spec.Pod] = c
 		}
 	}
@@ -140,14 +140,14 @@ func (snap *snapshot) changeForRebuildRequest(s *v1alpha1.StatefulPod) *change {
 	case active != nil:
 		return nil
 	}
-	keptNode := maintenance.RebuildNode(s) // a node that stays for the last way back is needed for the next one too
+	keptNode := maintenance.RebuildNode(s) // a node that stays for the rollback of the last rebuild is needed for the next one too
 	return &change{"a rebuild is requested", func(s *v1alpha1.StatefulPodSpec) {
 		s.Rebuild = &v1alpha1.Rebuild{ID: request.ID, Request: request.ID, ClaimUIDs: request.PVCUIDs, Node: keptNode, Canceled: request.Cancel}
 	}}
 }
 
-// rebuildForNode returns the change that begins a rebuild for a step that would leave a local disk behind, if the team has consented.
-func (snap *snapshot) rebuildForNode(i *instance) *change {
+// changeForNodeRebuild returns the change that begins a rebuild for a step that would leave a local disk behind, if the team has consented.
+func (snap *snapshot) changeForNodeRebuild(i *instance) *change {
 	s := i.old.statefulPod
 	waits := i.status.state == v1alpha1.Waiting || i.status.state == v1alpha1.Denied
 	if !waits || i.isRebuild() || statefulpod.ActiveRebuild(s) != nil || i.desiredChange != changeDesired || !snap.advancesRebuild(i) {
@@ -200,7 +200,8 @@ func (snap *snapshot) whyRebuildLapsed(s *v1alpha1.StatefulPod) string {
 	return ""
 }
 
-// markRebuildGrant ties the grant to the rebuild, and takes the application's one place for a rebuild in the same write.
+// markRebuildGrant ties the grant to the rebuild, and marks the rebuild as started in the same write. No other member of the application
+// is rebuilt until it has ended. It does nothing for a step that is no part of a rebuild.
 func (snap *snapshot) markRebuildGrant(i *instance, s *v1alpha1.StatefulPod) {
 	if !i.isRebuild() && !snap.askedAsRebuild(i) {
 		return
@@ -214,11 +215,12 @@ func (snap *snapshot) markRebuildGrant(i *instance, s *v1alpha1.StatefulPod) {
 	snap.rebuilding = append(snap.rebuilding, s.Name)
 }
 
-// releaseOldVolumes records that the member has caught up. That needs no grant: it takes no pod down, and stays true if it comes late.
-func releaseOldVolumes(i *instance, h *approval.Tracked) Adjustment {
+// caughtUpAdjustment returns the change that records that the member has caught up, after which its old volumes are released.
+// That needs no grant: it takes no pod down, and stays true if it comes late.
+func caughtUpAdjustment(i *instance, tracked *approval.Tracked) Adjustment {
 	next := i.old.statefulPod.DeepCopy()
-	next.Spec.Rebuild.CaughtUp = h.Decision
-	return Adjustment{StatefulPod: next, Why: fmt.Sprintf("it has caught up on its new volumes, by decision %s; the old ones are released", h.Decision)}
+	next.Spec.Rebuild.CaughtUp = tracked.Decision
+	return Adjustment{StatefulPod: next, Why: fmt.Sprintf("it has caught up on its new volumes, by decision %s; the old ones are released", tracked.Decision)}
 }
 
 // uncheckedRebuild is the reason for an approval from an ACM that takes a rebuild for any other swap.
@@ -238,11 +240,11 @@ func anyActiveRebuild(in Input) bool {
 }
 
 // wakeForRebuilds schedules a reconcile that reads the node of an active rebuild again.
-func (snap *snapshot) wakeForRebuilds(consider func(time.Time)) {
+func (snap *snapshot) wakeForRebuilds(wakeAt func(time.Time)) {
 	for _, s := range snap.statefulPods {
 		r := statefulpod.ActiveRebuild(s)
 		if r != nil && r.Node != "" {
-			consider(snap.in.Now.Add(rebuildRetry))
+			wakeAt(snap.in.Now.Add(rebuildRetry))
 		}
 	}
 }

@@ -13,13 +13,13 @@ import (
 
 // The limits of this file hold whatever a policy says. No override lifts those of a step that deletes PVCs.
 
-// rebuildRefused returns the reason for a rebuild that waiting does not help.
-func rebuildRefused(message string) v1alpha1.Reason {
+// rebuildRefusalReason returns the reason for a rebuild that waiting does not help.
+func rebuildRefusalReason(message string) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeRebuildRefused, Kind: v1alpha1.KindFinal, Message: message}
 }
 
-// rebuildWaits returns the reason for a step that can go on later.
-func rebuildWaits(format string, args ...any) v1alpha1.Reason {
+// rebuildWaitReason returns the reason for a step that can go on later.
+func rebuildWaitReason(format string, args ...any) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeRebuildWaiting, Message: fmt.Sprintf(format, args...)}
 }
 
@@ -58,7 +58,7 @@ func (snap *snapshot) rebuildObstacle(i *instance) v1alpha1.Reason {
 	return snap.nonRebuildStepObstacle(i)
 }
 
-// pvcRemovalObstacle returns why the PVCs may not be deleted now.
+// pvcRemovalObstacle returns why a rebuild may not delete the pod's PVCs now.
 func (snap *snapshot) pvcRemovalObstacle(i *instance) v1alpha1.Reason {
 	if why := snap.finalRebuildObstacle(i); why.Code != "" {
 		return why
@@ -67,16 +67,16 @@ func (snap *snapshot) pvcRemovalObstacle(i *instance) v1alpha1.Reason {
 	r := statefulpod.ActiveRebuild(s)
 	if r == nil {
 		if why := snap.whyNoFurtherRebuild(i); why != "" {
-			return rebuildRefused(why)
+			return rebuildRefusalReason(why)
 		}
 		return rebuildBeingPrepared
 	}
 	status := statefulpod.RebuildStatus(s)
 	switch {
 	case status.Problem != "":
-		return rebuildRefused(status.Problem)
+		return rebuildRefusalReason(status.Problem)
 	case !rebuildNeedsRemoval(s) || r.Canceled:
-		return rebuildWaits("the last rebuild of %s has not ended", s.Name)
+		return rebuildWaitReason("the last rebuild of %s has not ended", s.Name)
 	case snap.changeForRebuildRequest(s) != nil, snap.whyRebuildLapsed(s) != "":
 		return reasonOf(acmrequest.CodeStateChanged)
 	case snap.preparesRebuild: // the policy can order only the members that are asked about together
@@ -103,10 +103,10 @@ func (snap *snapshot) leavesRebuildToDrain(i *instance) bool {
 // finalRebuildObstacle returns why the pod cannot be rebuilt at all, however long the step waits.
 func (snap *snapshot) finalRebuildObstacle(i *instance) v1alpha1.Reason {
 	if why := rebuild.Refusal(i.set); why != "" {
-		return rebuildRefused(why)
+		return rebuildRefusalReason(why)
 	}
 	members := 0
-	for _, set := range snap.names {
+	for _, set := range snap.setNames {
 		_, idle := snap.idleIndices(set)
 		members += len(snap.wanted[set]) + idle
 	}
@@ -123,14 +123,14 @@ func (snap *snapshot) otherMembersObstacle(i *instance) v1alpha1.Reason {
 		return why
 	}
 	var down []string
-	for place, list := range snap.byIndex {
+	for key, list := range snap.byIndex {
 		for _, s := range list {
-			if place != i.indexKey() && (statefulpod.HasOpenGrant(s) || !snap.isAvailable(s)) {
+			if key != i.indexKey() && (statefulpod.HasOpenGrant(s) || !snap.isAvailable(s)) {
 				down = append(down, s.Name)
 			}
 		}
 	}
-	for _, set := range snap.names {
+	for _, set := range snap.setNames {
 		for _, index := range snap.wanted[set] {
 			if len(snap.byIndex[indexKey{set, index}]) == 0 {
 				down = append(down, v1alpha1.PodName(set, index, 0))
@@ -140,14 +140,14 @@ func (snap *snapshot) otherMembersObstacle(i *instance) v1alpha1.Reason {
 	if len(down) == 0 {
 		return v1alpha1.Reason{}
 	}
-	return rebuildWaits("%s is down or in flight, and no member is rebuilt until all others are available", slices.Min(down))
+	return rebuildWaitReason("%s is down or in flight, and no member is rebuilt until all others are available", slices.Min(down))
 }
 
 // otherRebuildObstacle blocks a step while another member is being rebuilt.
 func (snap *snapshot) otherRebuildObstacle(i *instance) v1alpha1.Reason {
 	for _, pod := range snap.rebuilding {
 		if pod != i.spec.Pod {
-			why := rebuildWaits("%s is being rebuilt, and no other member is stopped until it has caught up", pod)
+			why := rebuildWaitReason("%s is being rebuilt, and no other member is stopped until it has caught up", pod)
 			why.Subject = pod
 			return why
 		}
@@ -178,14 +178,14 @@ func (snap *snapshot) volumeReleaseObstacle(i *instance) v1alpha1.Reason {
 	status := statefulpod.RebuildStatus(s)
 	switch {
 	case status.Problem != "":
-		return rebuildRefused(status.Problem)
+		return rebuildRefusalReason(status.Problem)
 	case s.Spec.Rebuild.Canceled:
-		return rebuildWaits("the rebuild is canceled, and %s gets its old volumes back", s.Name)
+		return rebuildWaitReason("the rebuild is canceled, and %s gets its old volumes back", s.Name)
 	case status.Phase == v1alpha1.RebuildReplacing:
-		return rebuildWaits("Kubernetes is replacing the Pod and the PVCs of %s; if that does not end since its node is dead, delete the Node or declare it out of service", s.Name)
+		return rebuildWaitReason("Kubernetes is replacing the Pod and the PVCs of %s; if that does not end since its node is dead, delete the Node or declare it out of service", s.Name)
 	case pod == nil || string(pod.UID) != status.PodUID || !snap.isAvailable(s):
 		unavailable := statefulpod.AvailabilityOf(s, pod, snap.in.Now).Message
-		return rebuildWaits("%s has not started on its new volumes: %s", s.Name, cmp.Or(unavailable, "its Pod is about to be recorded"))
+		return rebuildWaitReason("%s has not started on its new volumes: %s", s.Name, cmp.Or(unavailable, "its Pod is about to be recorded"))
 	case snap.changeForRebuildRequest(s) != nil:
 		return reasonOf(acmrequest.CodeStateChanged)
 	}

@@ -45,35 +45,35 @@ type RequestState struct {
 
 // Receive ends the outstanding request, and returns the answer to use. It returns nil if the answer is for another request.
 // An answer that comes later than timeout after its request is replaced by a timeout, whatever it says.
-func (d *RequestState) Receive(a acmrequest.Answer, now time.Time, timeout time.Duration) *acmrequest.Answer {
-	if !d.Outstanding || a.Number != d.Number || a.Session != d.Sent.Request.Session {
+func (state *RequestState) Receive(a acmrequest.Answer, now time.Time, timeout time.Duration) *acmrequest.Answer {
+	if !state.Outstanding || a.Number != state.Number || a.Session != state.Sent.Request.Session {
 		return nil
 	}
-	d.Outstanding = false
-	if now.After(d.Sent.SentAt.Add(timeout)) && a.Failure == "" {
+	state.Outstanding = false
+	if now.After(state.Sent.SentAt.Add(timeout)) && a.Failure == "" {
 		a = acmrequest.Answer{Failure: acmrequest.CodeTimeout, Message: timeoutText(timeout)}
 	}
-	d.Unreachable = a.Failure == acmrequest.CodeUnavailable
+	state.Unreachable = a.Failure == acmrequest.CodeUnavailable
 	if a.Failure != "" || a.NotDeciding() {
-		d.Fails++
-		d.RetryAt = now.Add(retryDelay(d.Fails))
+		state.Fails++
+		state.RetryAt = now.Add(retryDelay(state.Fails))
 		if a.Failure == acmrequest.CodeRefused {
-			d.RetryAt = now.Add(refusedRetry)
+			state.RetryAt = now.Add(refusedRetry)
 		}
 	} else {
-		d.Fails = 0
+		state.Fails = 0
 	}
 	return &a
 }
 
 // GiveUp ends an overdue request, and returns a timeout as its answer. It returns nil if no request is overdue.
-func (d *RequestState) GiveUp(now time.Time, timeout time.Duration) *acmrequest.Answer {
-	if !d.Outstanding || !now.After(d.Sent.SentAt.Add(timeout)) {
+func (state *RequestState) GiveUp(now time.Time, timeout time.Duration) *acmrequest.Answer {
+	if !state.Outstanding || !now.After(state.Sent.SentAt.Add(timeout)) {
 		return nil
 	}
-	d.Outstanding = false
-	d.Fails++
-	d.RetryAt = now.Add(retryDelay(d.Fails))
+	state.Outstanding = false
+	state.Fails++
+	state.RetryAt = now.Add(retryDelay(state.Fails))
 	return &acmrequest.Answer{Failure: acmrequest.CodeTimeout, Message: timeoutText(timeout)}
 }
 
@@ -86,53 +86,53 @@ func retryDelay(fails int) time.Duration {
 	return min(firstRetry<<min(fails-1, 10), maxRetry)
 }
 
-// Due reports whether to ask now, and otherwise when to reconcile again: on a change or a notification at once, else by
-// heartbeat, and after a failure only when its back-off has passed.
-func (d *RequestState) Due(q acmrequest.Question, now time.Time, timeout time.Duration) (bool, time.Time) {
-	if d.Outstanding {
-		return false, d.Sent.SentAt.Add(timeout + time.Millisecond)
+// Due reports whether to send a request now, and otherwise when to reconcile again. A request is due at once after a change, soon after a
+// notification, and else with the heartbeat. After a failure it is due only when the back-off has passed. None is due while one is outstanding.
+func (state *RequestState) Due(q acmrequest.Question, now time.Time, timeout time.Duration) (bool, time.Time) {
+	if state.Outstanding {
+		return false, state.Sent.SentAt.Add(timeout + time.Millisecond)
 	}
-	if d.Unreachable && d.Notified { // the ACM is back
-		d.RetryAt = d.Sent.SentAt.Add(firstRetry)
+	if state.Unreachable && state.Notified { // the ACM is back
+		state.RetryAt = state.Sent.SentAt.Add(firstRetry)
 	}
-	if d.Fails > 0 {
-		return !now.Before(d.RetryAt), d.RetryAt
+	if state.Fails > 0 {
+		return !now.Before(state.RetryAt), state.RetryAt
 	}
-	if d.Number == 0 || d.Fingerprint != fingerprintOf(q) {
+	if state.Number == 0 || state.Fingerprint != fingerprintOf(q) {
 		return true, time.Time{}
 	}
-	next := d.Sent.SentAt.Add(Heartbeat)
-	if d.Notified || d.Wanted {
-		next = d.Sent.SentAt.Add(notificationGap)
+	next := state.Sent.SentAt.Add(Heartbeat)
+	if state.Notified || state.Wanted {
+		next = state.Sent.SentAt.Add(notificationGap)
 	}
 	return !now.Before(next), next
 }
 
 // EndReported reports whether an application with nothing open needs no further request: the last request said the same, or the ACM is
 // unreachable and will forget by itself.
-func (d *RequestState) EndReported(q acmrequest.Question) bool {
-	if d.Wanted {
+func (state *RequestState) EndReported(q acmrequest.Question) bool {
+	if state.Wanted {
 		return false
 	}
-	if d.Number == 0 {
+	if state.Number == 0 {
 		return true
 	}
-	if d.Outstanding {
+	if state.Outstanding {
 		return false
 	}
-	return d.Fails > 0 || d.Fingerprint == fingerprintOf(q)
+	return state.Fails > 0 || state.Fingerprint == fingerprintOf(q)
 }
 
 // Ask numbers the request and notes it as sent.
-func (d *RequestState) Ask(q acmrequest.Question, about map[Ref]About, now time.Time) acmrequest.Question {
-	d.Number++
-	d.Fingerprint = fingerprintOf(q)
-	q.Number = d.Number
-	d.Outstanding = true
-	d.Notified = false
-	d.Wanted = false
-	d.Unreachable = false
-	d.Sent = SentRequest{Request: q, Pods: about, SentAt: now}
+func (state *RequestState) Ask(q acmrequest.Question, about map[Ref]About, now time.Time) acmrequest.Question {
+	state.Number++
+	state.Fingerprint = fingerprintOf(q)
+	q.Number = state.Number
+	state.Outstanding = true
+	state.Notified = false
+	state.Wanted = false
+	state.Unreachable = false
+	state.Sent = SentRequest{Request: q, Pods: about, SentAt: now}
 	return q
 }
 

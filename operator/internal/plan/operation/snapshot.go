@@ -21,9 +21,9 @@ import (
 // snapshot is the input, joined and sorted.
 type snapshot struct {
 	in Input
-	// sets that exist and are not being deleted, by name; names in order.
-	sets  map[string]*v1alpha1.LiStatefulSet
-	names []string
+	// sets that exist and are not being deleted, by name. setNames are their names, sorted.
+	sets     map[string]*v1alpha1.LiStatefulSet
+	setNames []string
 	// indexes by name, each of a set above.
 	indexes map[string]*v1alpha1.PodIndex
 	desired map[indexKey]v1alpha1.StagedIndex
@@ -48,12 +48,12 @@ type snapshot struct {
 	byOperation map[string][]*instance
 	// swaps by their index.
 	swaps map[indexKey][]*instance
-	// groups are the disruptions of each set and node; denied names an instance that may not leave a node.
-	groups map[nodeGroup][]*instance
-	denied map[string]*instance
-	// waiting counts the pods of such a group that come back nowhere else, whether or not they are to leave yet.
-	waiting map[nodeGroup]int32
-	caps    *caps
+	// disruptionGroups are the disruptions of each set and node. deniedByNode has, by node, an instance that may not leave it.
+	disruptionGroups map[nodeGroup][]*instance
+	deniedByNode     map[string]*instance
+	// podsWaitingForNode counts the pods of such a group that come back nowhere else, whether or not they are to leave yet.
+	podsWaitingForNode map[nodeGroup]int32
+	caps               *caps
 	// nodes by name, while NeedsNodes. drainedNodes caches more about those that pods are to leave.
 	nodes        map[string]*corev1.Node
 	drainedNodes map[string]*drainedNode
@@ -67,8 +67,8 @@ type snapshot struct {
 	limits map[string]int32
 	// inPlacePossible caches whether a Pod can go from one Revision to another in place.
 	inPlacePossible map[[2]string]bool
-	// missing caches, by set, the wanted indices that are not available.
-	missing map[string][]int32
+	// unavailableIndices caches, by set, the wanted indices that are not available.
+	unavailableIndices map[string][]int32
 	// uncreated counts, by set, the wanted indices that no cap counts yet.
 	uncreated map[string]int
 	pvcs      map[string]*corev1.PersistentVolumeClaim
@@ -89,7 +89,7 @@ func newSnapshot(in Input) *snapshot {
 		pods: make(map[string]*corev1.Pod, n), approvals: make(map[string]*approval.Tracked, len(in.Held)),
 		byRef: make(map[Ref]*instance, len(in.LastDecisions)), byOperation: map[string][]*instance{},
 		revisions: map[string]*v1alpha1.Revision{}, swaps: map[indexKey][]*instance{}, growingPods: map[string]int32{}, limits: map[string]int32{},
-		inPlacePossible: map[[2]string]bool{}, pvcs: make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs)), missing: map[string][]int32{},
+		inPlacePossible: map[[2]string]bool{}, pvcs: make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs)), unavailableIndices: map[string][]int32{},
 		uncreated: map[string]int{}, nodes: make(map[string]*corev1.Node, len(in.Nodes)), drainedNodes: map[string]*drainedNode{},
 	}
 	for i := range in.PVCs {
@@ -137,11 +137,11 @@ func (snap *snapshot) joinSets() map[string]types.UID {
 		s := &snap.in.Sets[i]
 		if s.DeletionTimestamp == nil {
 			snap.sets[s.Name] = s
-			snap.names = append(snap.names, s.Name)
+			snap.setNames = append(snap.setNames, s.Name)
 			uids[s.Name] = s.UID
 		}
 	}
-	slices.Sort(snap.names)
+	slices.Sort(snap.setNames)
 	return uids
 }
 
@@ -155,8 +155,8 @@ func (snap *snapshot) joinStatefulPods(uids map[string]types.UID) {
 			continue
 		}
 		snap.statefulPods[s.Name] = s
-		place := indexKey{s.Spec.Set, s.Spec.Index}
-		snap.byIndex[place] = append(snap.byIndex[place], s)
+		key := indexKey{s.Spec.Set, s.Spec.Index}
+		snap.byIndex[key] = append(snap.byIndex[key], s)
 		snap.noteScaleIn(s)
 	}
 	for _, list := range snap.byIndex {
@@ -239,11 +239,11 @@ func (snap *snapshot) isComplete(operation string) bool {
 
 // sideOf returns the StatefulPod of that name with its Pod and what is known of its approval.
 func (snap *snapshot) sideOf(name string) side {
-	h := side{statefulPod: snap.statefulPods[name], absent: snap.in.Absent[name], pod: snap.pods[name]}
-	if h.statefulPod != nil && h.statefulPod.Spec.Grant != nil {
-		h.approval = snap.approvals[h.statefulPod.Spec.Grant.Decision]
+	s := side{statefulPod: snap.statefulPods[name], absent: snap.in.Absent[name], pod: snap.pods[name]}
+	if s.statefulPod != nil && s.statefulPod.Spec.Grant != nil {
+		s.approval = snap.approvals[s.statefulPod.Spec.Grant.Decision]
 	}
-	return h
+	return s
 }
 
 // recordedStatus returns the stored status of the Operation's nth instance. It is normally at the same position.
@@ -261,9 +261,9 @@ func recordedStatus(op *v1alpha1.Operation, n int) v1alpha1.InstanceStatus {
 
 // conflictOf returns a message if the application's sets name different policies or ACMs, and otherwise "".
 func conflictOf(snap *snapshot) string {
-	for _, n := range snap.names[:max(0, len(snap.names)-1)] {
+	for _, n := range snap.setNames[:max(0, len(snap.setNames)-1)] {
 		a := snap.sets[n]
-		b := snap.sets[snap.names[len(snap.names)-1]]
+		b := snap.sets[snap.setNames[len(snap.setNames)-1]]
 		if a.Spec.Policy != b.Spec.Policy {
 			return fmt.Sprintf("sets %s and %s of the application name different policies (%s, %s); nothing is granted until they agree",
 				a.Name, b.Name, a.Spec.Policy, b.Spec.Policy)
@@ -310,7 +310,7 @@ func (snap *snapshot) maxUnavailable(set string) int32 {
 
 func (snap *snapshot) applicationMaxUnavailable() int32 {
 	var a hardcap.Application
-	for _, n := range snap.names {
+	for _, n := range snap.setNames {
 		a = a.With(snap.sets[n], snap.maxUnavailable(n))
 	}
 	return a.MaxUnavailable()

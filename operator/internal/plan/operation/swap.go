@@ -49,8 +49,8 @@ const maxStranded = 5
 // happens with volumeBindingMode Immediate. The volumes of a further replacement may land elsewhere. If the old pod
 // went first, there is nothing to go back to.
 func (i *instance) replacementIsStranded() bool {
-	n := i.replacement.statefulPod
-	stuckOnAvoidedNodes := n != nil && n.Status.Node == "" && n.Status.NodeBound
+	replacement := i.replacement.statefulPod
+	stuckOnAvoidedNodes := replacement != nil && replacement.Status.Node == "" && replacement.Status.NodeBound
 	return stuckOnAvoidedNodes && !removesFirst(i.set) && i.spec.Replacement-i.spec.Incarnation < maxStranded
 }
 
@@ -68,14 +68,14 @@ func (v *view) replacementWasAvailable() bool {
 // unlockedSwapStatus returns the status of a swap without a grant on the old StatefulPod: it has not begun, or a grant was reverted.
 func unlockedSwapStatus(v view) status {
 	s := &v.statefulPod.Spec
-	n := v.replacement
+	replacement := v.replacement
 	switch {
 	case v.storedState.InFlight() && statefulpod.HasOpenGrant(v.statefulPod):
 		return status{state: v1alpha1.Superseded, stage: v.storedStage, supersededBy: s.Grant.Operation}
 	case v.replacementWasAvailable():
 		return v.waitToRemoveOld()
-	case v.desiredChange == changeCalledOff && n.statefulPod != nil:
-		return v.removeReplacement()
+	case v.desiredChange == changeCalledOff && replacement.statefulPod != nil:
+		return v.replacementRemovalStatus()
 	case v.desiredChange == changeCalledOff && s.State == v1alpha1.Stopped && !statefulpod.HasOpenGrant(v.statefulPod):
 		return status{state: v1alpha1.Holding, stage: v1alpha1.StageRemove, todo: todoResume}
 	case v.desiredChange == changeCalledOff, v.replacementWasRemoved():
@@ -84,11 +84,11 @@ func unlockedSwapStatus(v view) status {
 		return v.waitToRemoveOld()
 	}
 	if v.replacementIsBeingAdded() {
-		st := singlePodStatus(v.sideAsInstance(n, v1alpha1.ScaleOut))
+		st := singlePodStatus(v.sideAsInstance(replacement, v1alpha1.ScaleOut))
 		st.forReplacement = true
 		return st
 	}
-	if v.rules.handOverFirst && n.statefulPod == nil {
+	if v.rules.handOverFirst && replacement.statefulPod == nil {
 		// The precheck uses the stage drain. With remove as the stored stage, replacementWasRemoved would be true at the next reconcile.
 		return status{state: v1alpha1.Waiting, stage: v1alpha1.StageDrain, precheck: true}
 	}
@@ -110,34 +110,34 @@ func (v *view) waitToRemoveOld() status {
 	return v.waitForStage(v1alpha1.StageRemove)
 }
 
-// cleanUpOld returns the status after the old Pod is gone: its PVCs go first, if the set deletes them, and then its StatefulPod.
-func (v *view) cleanUpOld() status {
+// oldPodCleanupStatus returns the status after the old Pod is gone: its PVCs go first, if the set deletes them, and then its StatefulPod.
+func (v *view) oldPodCleanupStatus() status {
 	if v.rules.deletesPVCs {
 		return v.waitForStage(v1alpha1.StageRelease)
 	}
 	return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, todo: todoRemove}
 }
 
-// removeReplacement returns the status that removes a replacement which is no longer wanted. Without a Pod that needs no approval.
-func (v *view) removeReplacement() status {
-	n := v.replacement
-	g := n.statefulPod.Spec.Grant
-	leaving := g != nil && g.Operation == v.operation && g.Stage == v1alpha1.StageRemove && statefulpod.HasOpenGrant(n.statefulPod)
+// replacementRemovalStatus returns the status that removes a replacement which is no longer wanted. Without a Pod that needs no approval.
+func (v *view) replacementRemovalStatus() status {
+	replacement := v.replacement
+	g := replacement.statefulPod.Spec.Grant
+	removalGranted := g != nil && g.Operation == v.operation && g.Stage == v1alpha1.StageRemove && statefulpod.HasOpenGrant(replacement.statefulPod)
 	switch {
-	case leaving:
-		st := openGrantStatus(v.sideAsInstance(n, v1alpha1.ScaleIn))
+	case removalGranted:
+		st := openGrantStatus(v.sideAsInstance(replacement, v1alpha1.ScaleIn))
 		st.forReplacement = true
 		return st
-	case n.pod == nil:
+	case replacement.pod == nil:
 		return status{state: v1alpha1.Acting, stage: v1alpha1.StageRemove, forReplacement: true, todo: todoRemove}
 	}
 	return v.waitForReplacementStage(v1alpha1.StageRemove)
 }
 
 // sideAsInstance returns a view of one side of the swap, as if it were an instance of its own with the given type.
-func (v *view) sideAsInstance(h side, kind v1alpha1.OperationType) view {
+func (v *view) sideAsInstance(s side, kind v1alpha1.OperationType) view {
 	part := *v
-	part.side = h
+	part.side = s
 	part.kind = kind
 	part.desiredChange = changeDesired
 	part.storedState = ""
@@ -149,29 +149,30 @@ func (v *view) sideAsInstance(h side, kind v1alpha1.OperationType) view {
 // addingSwapStatus returns the status of a swap that has the lock and is adding its replacement.
 func addingSwapStatus(v view) status {
 	lock := v.statefulPod.Spec.Grant
-	n := v.replacement
+	replacement := v.replacement
 	st := status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, forReplacement: true}
-	replacementGranted := n.statefulPod != nil && n.statefulPod.Spec.Grant != nil && n.statefulPod.Spec.Grant.Decision == lock.Decision
+	replacementGranted := replacement.statefulPod != nil && replacement.statefulPod.Spec.Grant != nil && replacement.statefulPod.Spec.Grant.Decision == lock.Decision
 	switch {
 	case v.replacementWasAvailable() && v.rules.removeFirst:
-		return v.cleanUpOld()
+		return v.oldPodCleanupStatus()
 	case v.replacementWasAvailable():
 		return v.waitToRemoveOld()
-	case !replacementGranted && v.desiredChange == changeCalledOff && n.statefulPod != nil:
-		return v.removeReplacement()
+	case !replacementGranted && v.desiredChange == changeCalledOff && replacement.statefulPod != nil:
+		return v.replacementRemovalStatus()
 	case !replacementGranted && v.replacementWasRemoved():
 		return status{state: v1alpha1.Granted, stage: v1alpha1.StageRemove, todo: todoRevokeGrant, noCallInFlight: true, code: acmrequest.CodeStateChanged}
 	case !replacementGranted && v.mayWriteReplacement() && !v.replacementIsBeingAdded():
 		st.todo = todoWriteReplacement
 		return st
 	case !replacementGranted:
+		// The replacement cannot be written under this approval anymore, so the lock is taken back.
 		return status{state: v1alpha1.Granted, stage: v1alpha1.StageAdd, todo: todoRevokeGrant, noCallInFlight: true, code: acmrequest.CodeGrantExpired}
 	}
-	replacementStatus := singlePodStatus(v.sideAsInstance(n, v1alpha1.ScaleOut))
+	replacementStatus := singlePodStatus(v.sideAsInstance(replacement, v1alpha1.ScaleOut))
 	if v.desiredChange == changeCalledOff && replacementStatus.todo == todoNothing && replacementStatus.state == v1alpha1.Verifying {
-		return v.removeReplacement()
+		return v.replacementRemovalStatus()
 	}
-	if v.desiredChange == changeCalledOff && replacementStatus.todo == todoNothing && n.approval != nil && n.approval.Revocable() {
+	if v.desiredChange == changeCalledOff && replacementStatus.todo == todoNothing && replacement.approval != nil && replacement.approval.Revocable() {
 		replacementStatus.todo = todoRevokeGrant
 		replacementStatus.code = acmrequest.CodeStateChanged
 	}
@@ -205,9 +206,9 @@ func removingSwapStatus(v view) status {
 	case !oldIsGone || !removalActedOn:
 		return openGrantStatus(removal)
 	case v.replacementWasAvailable():
-		return v.cleanUpOld()
+		return v.oldPodCleanupStatus()
 	case v.desiredChange == changeCalledOff && v.replacement.statefulPod != nil:
-		return v.removeReplacement()
+		return v.replacementRemovalStatus()
 	case v.desiredChange == changeCalledOff:
 		return status{state: v1alpha1.Holding, stage: v1alpha1.StageRemove, todo: todoResume}
 	}

@@ -25,10 +25,10 @@ type change struct {
 // planAdjustments plans the changes of StatefulPods that need no approval, since they take nothing away. Each StatefulPod gets at most one.
 func (snap *snapshot) planAdjustments(p *Plan) {
 	resumed := snap.resumeChanges()
-	leaving := snap.deregisterChanges()
+	deregistered := snap.deregisterChanges()
 	rebuilds := snap.rebuildChanges()
 	changeOf := func(s *v1alpha1.StatefulPod) *change {
-		return cmp.Or(resumed[s.Name], leaving[s.Name], rebuilds[s.Name], snap.acceptRecreatedPod(s), snap.backInService(s), snap.clearPlacement(s))
+		return cmp.Or(resumed[s.Name], deregistered[s.Name], rebuilds[s.Name], snap.recreatedPodChange(s), snap.backInServiceChange(s), snap.clearPlacementChange(s))
 	}
 	mayChange := func(s *v1alpha1.StatefulPod) bool {
 		return len(s.Spec.Claims) > 0 || changeOf(s) != nil
@@ -36,10 +36,10 @@ func (snap *snapshot) planAdjustments(p *Plan) {
 	for _, s := range snap.sortedStatefulPods(mayChange) {
 		c := changeOf(s)
 		if c == nil {
-			c = snap.resizePVCs(s)
+			c = snap.pvcSizeChange(s)
 		}
 		if c == nil {
-			c = snap.copyUnknownPVCFields(s)
+			c = snap.unknownPVCFieldsChange(s)
 		}
 		if c != nil {
 			next := s.DeepCopy()
@@ -58,8 +58,9 @@ func (snap *snapshot) resumeChanges() map[string]*change {
 			continue
 		}
 		mayUseOtherNode := i.set != nil && maintenance.ReturnMode(i.set) != v1alpha1.ReturnSameNode
-		unpin := snap.nodeIsGone(i) || mayUseOtherNode
-		node, why := i.op.Spec.Target.Node, "the pod may run again: maintenance of node %s has ended or was canceled"
+		mayLeaveNode := snap.nodeIsGone(i) || mayUseOtherNode
+		node := i.op.Spec.Target.Node
+		why := "the pod may run again: maintenance of node %s has ended or was canceled"
 		if i.desiredChange == changeDesired {
 			why = "the pod may run again: its volumes can now be used on a node other than %s"
 		}
@@ -70,7 +71,7 @@ func (snap *snapshot) resumeChanges() map[string]*change {
 				if i.desiredChange == changeDesired {
 					s.AvoidNodes = withAvoidedNode(s.AvoidNodes, node)
 				}
-				if unpin {
+				if mayLeaveNode {
 					s.Node = "" // the scheduler knows where its volumes can be used, if that is all that it waited for
 				}
 			},
@@ -118,9 +119,9 @@ func (snap *snapshot) nodeIsGone(i *instance) bool {
 	return false
 }
 
-// backInService returns the change that puts a pod back in service, or nil. That happens when no step is left to stop the pod, or when
+// backInServiceChange returns the change that puts a pod back in service, or nil. That happens when no step is left to stop the pod, or when
 // the step has waited too long for its approval.
-func (snap *snapshot) backInService(s *v1alpha1.StatefulPod) *change {
+func (snap *snapshot) backInServiceChange(s *v1alpha1.StatefulPod) *change {
 	if !s.Spec.OutOfService {
 		return nil
 	}
@@ -145,16 +146,16 @@ func trafficDrainTimeout(s *v1alpha1.LiStatefulSet) time.Duration {
 }
 
 // grantFor returns the StatefulPod's grant if it is of that Operation.
-func (h side) grantFor(operation string) *v1alpha1.Grant {
-	if g := grantOf(h.statefulPod); g != nil && g.Operation == operation {
+func (s side) grantFor(operation string) *v1alpha1.Grant {
+	if g := grantOf(s.statefulPod); g != nil && g.Operation == operation {
 		return g
 	}
 	return nil
 }
 
-// clearPlacement drops a pod's placement constraints once it is available and has no open step. When it is next recreated, it may run on any
+// clearPlacementChange drops a pod's placement constraints once it is available and has no open step. When it is next recreated, it may run on any
 // node. That ends every move, so it gets no Event.
-func (snap *snapshot) clearPlacement(s *v1alpha1.StatefulPod) *change {
+func (snap *snapshot) clearPlacementChange(s *v1alpha1.StatefulPod) *change {
 	isConstrained := s.Spec.Node != "" || len(s.Spec.AvoidNodes) > 0
 	if !isConstrained || statefulpod.HasOpenGrant(s) || !snap.isAvailable(s) || snap.lockOn(indexKey{s.Spec.Set, s.Spec.Index}) != nil {
 		return nil
@@ -165,15 +166,15 @@ func (snap *snapshot) clearPlacement(s *v1alpha1.StatefulPod) *change {
 	}}
 }
 
-// resizePVCs returns the change that copies PVC sizes from the set, or nil. At most maxUnavailable pods grow at a time, since some
+// pvcSizeChange returns the change that copies PVC sizes from the set, or nil. At most maxUnavailable pods grow at a time, since some
 // volumes only grow with a restart. Smaller sizes are copied at once, since they only cancel a growth that has not happened.
-func (snap *snapshot) resizePVCs(s *v1alpha1.StatefulPod) *change {
+func (snap *snapshot) pvcSizeChange(s *v1alpha1.StatefulPod) *change {
 	set := snap.sets[s.Spec.Set]
 	if set == nil {
 		return nil
 	}
-	other, grows := changedPVCSizes(set, s)
-	if len(other) == 0 {
+	resized, grows := changedPVCSizes(set, s)
+	if len(resized) == 0 {
 		return nil
 	}
 	if grows && snap.countGrowingPods(set.Name) >= snap.maxUnavailable(set.Name) {
@@ -185,15 +186,15 @@ func (snap *snapshot) resizePVCs(s *v1alpha1.StatefulPod) *change {
 		why = "the set's volumeClaimTemplates request larger PVCs"
 	}
 	return &change{why, func(s *v1alpha1.StatefulPodSpec) {
-		for c, wanted := range other {
+		for c, wanted := range resized {
 			s.Claims[c].Spec.Resources = *wanted.Spec.Resources.DeepCopy()
 		}
 	}}
 }
 
 // changedPVCSizes returns the set's templates whose size differs from the StatefulPod's, by position in spec.claims, and whether one is larger.
-func changedPVCSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (other map[int]*v1alpha1.VolumeClaimTemplate, grows bool) {
-	other = map[int]*v1alpha1.VolumeClaimTemplate{}
+func changedPVCSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (resized map[int]*v1alpha1.VolumeClaimTemplate, grows bool) {
+	resized = map[int]*v1alpha1.VolumeClaimTemplate{}
 	for c := range s.Spec.Claims {
 		for t := range set.Spec.VolumeClaimTemplates {
 			mine := &s.Spec.Claims[c]
@@ -201,18 +202,18 @@ func changedPVCSizes(set *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod) (othe
 			if wanted.Name != mine.Name {
 				continue
 			}
-			if by := wanted.Spec.Resources.Requests.Storage().Cmp(*mine.Spec.Resources.Requests.Storage()); by != 0 {
-				other[c] = wanted
-				grows = grows || by > 0
+			if order := wanted.Spec.Resources.Requests.Storage().Cmp(*mine.Spec.Resources.Requests.Storage()); order != 0 {
+				resized[c] = wanted
+				grows = grows || order > 0
 			}
 		}
 	}
-	return other, grows
+	return resized, grows
 }
 
-// copyUnknownPVCFields returns the change that copies the unknown fields of PVC templates from the set, for PVCs that are still to be
+// unknownPVCFieldsChange returns the change that copies the unknown fields of PVC templates from the set, for PVCs that are still to be
 // created. While the webhook is down nothing rejects a typo there, so its correction has to reach the StatefulPods.
-func (snap *snapshot) copyUnknownPVCFields(s *v1alpha1.StatefulPod) *change {
+func (snap *snapshot) unknownPVCFieldsChange(s *v1alpha1.StatefulPod) *change {
 	set := snap.sets[s.Spec.Set]
 	if set == nil {
 		return nil

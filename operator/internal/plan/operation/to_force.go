@@ -30,7 +30,7 @@ func (snap *snapshot) overrideOf(set string) *v1alpha1.Override {
 // planForcedApprovals approves the instances that an override names. The override replaces only the ACM: lock, caps and the Pod's UID
 // are checked as for every approval.
 func (snap *snapshot) planForcedApprovals(p *Plan) {
-	if !slices.ContainsFunc(snap.names, func(set string) bool { return snap.overrideOf(set) != nil }) {
+	if !slices.ContainsFunc(snap.setNames, func(set string) bool { return snap.overrideOf(set) != nil }) {
 		return
 	}
 	for _, i := range snap.instances {
@@ -62,8 +62,8 @@ func (snap *snapshot) planForcedApprovals(p *Plan) {
 
 // hasApproval reports whether an approval for the instance was received and is not recorded yet.
 func (snap *snapshot) hasApproval(i *instance) bool {
-	for h := range snap.in.Held {
-		if held := &snap.in.Held[h]; held.Operation == i.op.Name && held.Pod == i.ref.Pod && held.Phase == approval.Received {
+	for n := range snap.in.Held {
+		if tracked := &snap.in.Held[n]; tracked.Operation == i.op.Name && tracked.Pod == i.ref.Pod && tracked.Phase == approval.Received {
 			return true
 		}
 	}
@@ -72,7 +72,7 @@ func (snap *snapshot) hasApproval(i *instance) bool {
 
 // addOverrides adds to the request which checks are switched off, and which steps go on without the ACM.
 func (snap *snapshot) addOverrides(q *acmv1.EvaluateRequest) {
-	for _, n := range snap.names {
+	for _, n := range snap.setNames {
 		o := snap.overrideOf(n)
 		if o == nil {
 			continue

@@ -27,76 +27,77 @@ func (snap *snapshot) planGrants(p *Plan) {
 			p.Grants = append(p.Grants, snap.buildReplacementGrant(i))
 		}
 	}
-	held := snap.receivedApprovals()
-	for i := range held {
-		h := &held[i]
-		inst := snap.instanceOf(h.Operation, h.Pod)
+	received := snap.receivedApprovals()
+	for i := range received {
+		tracked := &received[i]
+		inst := snap.instanceOf(tracked.Operation, tracked.Pod)
 		if inst == nil || inst.status.state.Ended() {
-			p.Void = append(p.Void, h.Decision)
+			p.Void = append(p.Void, tracked.Decision)
 			continue
 		}
-		if snap.grantIsStored(inst, h) {
-			p.Recorded = append(p.Recorded, h.Decision)
+		if snap.grantIsStored(inst, tracked) {
+			p.Recorded = append(p.Recorded, tracked.Decision)
 			continue
 		}
 		if inst.status.state.InFlight() || inst.status.todo != todoNothing {
-			p.Void = append(p.Void, h.Decision)
+			p.Void = append(p.Void, tracked.Decision)
 			continue
 		}
-		if snap.postponeApproval(p, inst, h) {
+		if snap.postponeApproval(p, inst, tracked) {
 			continue
 		}
-		if inst.isRebuild() && h.Stage == v1alpha1.StageRelease {
-			p.Adjustments = append(p.Adjustments, releaseOldVolumes(inst, h))
+		if inst.isRebuild() && tracked.Stage == v1alpha1.StageRelease {
+			p.Adjustments = append(p.Adjustments, caughtUpAdjustment(inst, tracked))
 			continue
 		}
 		if s := inst.grantTarget(); s != nil && !snap.mayOverwriteGrant(s, inst) {
-			continue
+			continue // the approval is kept for a later reconcile
 		}
 		if pending+len(p.Grants) >= maxPending {
 			continue
 		}
-		p.Grants = append(p.Grants, snap.buildGrant(inst, h))
+		p.Grants = append(p.Grants, snap.buildGrant(inst, tracked))
 	}
 }
 
 // receivedApprovals returns the approvals that are not recorded yet, in the order of their decisions.
 func (snap *snapshot) receivedApprovals() []approval.Tracked {
-	var held []approval.Tracked
+	var received []approval.Tracked
 	for i := range snap.in.Held {
 		if snap.in.Held[i].Phase == approval.Received {
-			held = append(held, snap.in.Held[i])
+			received = append(received, snap.in.Held[i])
 		}
 	}
-	slices.SortFunc(held, func(a, b approval.Tracked) int { return strings.Compare(a.Decision, b.Decision) })
-	return held
+	slices.SortFunc(received, func(a, b approval.Tracked) int { return strings.Compare(a.Decision, b.Decision) })
+	return received
 }
 
 // postponeApproval reports whether the approval cannot be recorded now. It then voids the approval, or keeps it for a later reconcile.
-func (snap *snapshot) postponeApproval(p *Plan, i *instance, h *approval.Tracked) bool {
-	if snap.inPrecheck(i) && h.Type == snap.askedType(i) {
-		snap.endPrecheck(i, h.Deadline)
-		p.Void = append(p.Void, h.Decision)
+// The approval of a precheck is always voided, and ends that precheck.
+func (snap *snapshot) postponeApproval(p *Plan, i *instance, tracked *approval.Tracked) bool {
+	if snap.inPrecheck(i) && tracked.Type == snap.askedType(i) {
+		snap.endPrecheck(i, tracked.Deadline)
+		p.Void = append(p.Void, tracked.Decision)
 		return true
 	}
 	if snap.precheckExpired(i) {
 		snap.repeatPrecheck(i)
-		p.Void = append(p.Void, h.Decision)
+		p.Void = append(p.Void, tracked.Decision)
 		return true
 	}
-	why := snap.whyApprovalVoid(i, h)
+	why := snap.whyApprovalVoid(i, tracked)
 	keep := false
 	if why.Code == "" {
-		why, keep = snap.whyTooEarly(i, h)
+		why, keep = snap.whyTooEarly(i, tracked)
 	}
 	if why.Code == "" {
 		return false
 	}
 	i.lastDecision = systemDeferral(i.lastDecision, why)
 	if keep {
-		i.lastDecision.Needs = h.Needs
+		i.lastDecision.Needs = tracked.Needs
 	} else {
-		p.Void = append(p.Void, h.Decision)
+		p.Void = append(p.Void, tracked.Decision)
 	}
 	return true
 }
@@ -111,10 +112,10 @@ func (i *instance) grantTarget() *v1alpha1.StatefulPod {
 }
 
 // grantIsStored reports whether the approval is seen to be stored.
-func (snap *snapshot) grantIsStored(i *instance, h *approval.Tracked) bool {
+func (snap *snapshot) grantIsStored(i *instance, tracked *approval.Tracked) bool {
 	for _, s := range []*v1alpha1.StatefulPod{i.old.statefulPod, i.replacement.statefulPod} {
 		g := grantOf(s)
-		if g != nil && g.Decision == h.Decision && g.Session == snap.in.Session && statefulpod.HasOpenGrant(s) {
+		if g != nil && g.Decision == tracked.Decision && g.Session == snap.in.Session && statefulpod.HasOpenGrant(s) {
 			return true
 		}
 	}
@@ -123,34 +124,34 @@ func (snap *snapshot) grantIsStored(i *instance, h *approval.Tracked) bool {
 
 // whyApprovalVoid returns why an approval can no longer be used; the reason has no code if it can. Everything has to be as it was
 // when the approval was requested.
-func (snap *snapshot) whyApprovalVoid(i *instance, h *approval.Tracked) v1alpha1.Reason {
+func (snap *snapshot) whyApprovalVoid(i *instance, tracked *approval.Tracked) v1alpha1.Reason {
 	s := i.statefulPod()
 	pod := i.currentPod()
-	removesReplacement := i.status.forReplacement && h.Stage == v1alpha1.StageRemove
+	removesReplacement := i.status.forReplacement && tracked.Stage == v1alpha1.StageRemove
 	stillWanted := i.desiredChange == changeDesired || removesReplacement || i.replacementWasAvailable()
 	switch {
-	case h.Expired(snap.in.Now):
+	case tracked.Expired(snap.in.Now):
 		return reasonOf(acmrequest.CodeGrantExpired)
-	case !stillWanted, h.Stage != i.status.stage, h.Pod != i.ref.Pod, i.set == nil:
+	case !stillWanted, tracked.Stage != i.status.stage, tracked.Pod != i.ref.Pod, i.set == nil:
 		return reasonOf(acmrequest.CodeStateChanged)
-	case h.Policy != i.set.Spec.Policy, h.ACM != i.set.ACMName(), h.Type != snap.askedType(i), h.Rebuild != snap.askedAsRebuild(i):
+	case tracked.Policy != i.set.Spec.Policy, tracked.ACM != i.set.ACMName(), tracked.Type != snap.askedType(i), tracked.Rebuild != snap.askedAsRebuild(i):
 		return reasonOf(acmrequest.CodeStateChanged)
-	case pod == nil && h.PodUID != "", pod != nil && string(pod.UID) != h.PodUID:
+	case pod == nil && tracked.PodUID != "", pod != nil && string(pod.UID) != tracked.PodUID:
 		return reasonOf(acmrequest.CodeStateChanged)
-	case s != nil && decisionIDIsUsed(s, h.Decision), i.grantTarget() != nil && decisionIDIsUsed(i.grantTarget(), h.Decision):
-		return v1alpha1.Reason{Code: acmrequest.CodeMalformed, Message: fmt.Sprintf("the ACM used decision id %s twice", h.Decision)}
+	case s != nil && decisionIDIsUsed(s, tracked.Decision), i.grantTarget() != nil && decisionIDIsUsed(i.grantTarget(), tracked.Decision):
+		return v1alpha1.Reason{Code: acmrequest.CodeMalformed, Message: fmt.Sprintf("the ACM used decision id %s twice", tracked.Decision)}
 	}
 	if why := snap.firstObstacle(i); why.Code != "" {
 		return why
 	}
 	down := snap.isDown(s)
-	if h.PodDown && !down {
+	if tracked.PodDown && !down {
 		return reasonOf(acmrequest.CodeStateChanged)
 	}
-	if why := snap.whyCapFull(i, h.Stage, down); why != "" {
+	if why := snap.whyCapFull(i, tracked.Stage, down); why != "" {
 		return v1alpha1.Reason{Code: acmrequest.CodeCapFull, Message: why}
 	}
-	if snap.predatesLoss(h, down) {
+	if snap.predatesUncountedLoss(tracked, down) {
 		return reasonOf(acmrequest.CodeCapFull)
 	}
 	return v1alpha1.Reason{}
@@ -192,7 +193,7 @@ func decisionIDIsUsed(s *v1alpha1.StatefulPod, decision string) bool {
 
 // buildGrant returns the write that records the approval. It counts the grant against the caps and takes the index's lock in the
 // snapshot, so that the next approval of this plan sees both.
-func (snap *snapshot) buildGrant(i *instance, h *approval.Tracked) Grant {
+func (snap *snapshot) buildGrant(i *instance, tracked *approval.Tracked) Grant {
 	s := i.grantTarget()
 	if s == nil {
 		s = newStatefulPod(i)
@@ -201,33 +202,33 @@ func (snap *snapshot) buildGrant(i *instance, h *approval.Tracked) Grant {
 	}
 	down := snap.isDown(i.statefulPod())
 	g := &v1alpha1.Grant{
-		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: h.Stage, Decision: h.Decision, Session: snap.in.Session, Previous: approvedSpecOf(s),
+		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: tracked.Stage, Decision: tracked.Decision, Session: snap.in.Session, Previous: approvedSpecOf(s),
 	}
-	g.Evicts = h.Stage == v1alpha1.StageRemove && snap.usesEviction(i)
+	g.Evicts = tracked.Stage == v1alpha1.StageRemove && snap.usesEviction(i)
 	s.Spec.Grant = g
 	g.NearDeadline = g.Evicts && snap.nearDeadline(i)
-	if takesDown(h.Stage, s.Spec.OutOfService) {
-		s.Spec.TakenDownAt = snap.withTakeDown(s.Spec.TakenDownAt, h.At)
+	if countsAsTakeDown(tracked.Stage, s.Spec.OutOfService) {
+		s.Spec.TakenDownAt = snap.withTakeDown(s.Spec.TakenDownAt, tracked.At)
 	}
-	if h.Stage == v1alpha1.StageAdd && i.status.forReplacement {
+	if tracked.Stage == v1alpha1.StageAdd && i.status.forReplacement {
 		g.Replacement = i.replacementName()
 	} else {
-		s.Spec.Parameters = maps.Clone(h.Parameters)
-		i.applyStage(s, h.Stage)
+		s.Spec.Parameters = maps.Clone(tracked.Parameters)
+		i.applyStage(s, tracked.Stage)
 	}
-	if costsAvailability(h.Stage) {
+	if costsAvailability(tracked.Stage) {
 		g.Repair = down
 		snap.caps.markUnavailable(snap.capIndexOf(i))
 	}
-	if pod := i.currentPod(); pod != nil && h.Stage != v1alpha1.StageAdd {
+	if pod := i.currentPod(); pod != nil && tracked.Stage != v1alpha1.StageAdd {
 		g.PodUID = string(pod.UID)
 	}
 	snap.markRebuildGrant(i, s)
 	snap.takeLock(i, s)
 	return Grant{
-		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: h.Stage, Decision: h.Decision, Deadline: h.Deadline,
+		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: tracked.Stage, Decision: tracked.Decision, Deadline: tracked.Deadline,
 		ConfirmAbsent: i.op.Spec.Type == v1alpha1.ScaleIn, ConfirmLost: i.op.Spec.Cause == v1alpha1.CauseRestore,
-		Set: i.set.Name, Index: i.spec.Index, Warnings: h.Warnings,
+		Set: i.set.Name, Index: i.spec.Index, Warnings: tracked.Warnings,
 	}
 }
 
@@ -247,7 +248,7 @@ func (snap *snapshot) takeLock(i *instance, s *v1alpha1.StatefulPod) {
 // buildReplacementGrant returns the write of a swap's replacement, under the approval recorded on the old StatefulPod.
 func (snap *snapshot) buildReplacementGrant(i *instance) Grant {
 	lock := i.old.statefulPod.Spec.Grant
-	h := i.old.approval
+	tracked := i.old.approval
 	s := i.replacement.statefulPod
 	if s == nil {
 		s = newStatefulPod(i)
@@ -257,9 +258,9 @@ func (snap *snapshot) buildReplacementGrant(i *instance) Grant {
 	s.Spec.Grant = &v1alpha1.Grant{
 		Operation: i.op.Name, Type: i.op.Spec.Type, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Session: snap.in.Session, Previous: approvedSpecOf(s),
 	}
-	s.Spec.Parameters = maps.Clone(h.Parameters)
+	s.Spec.Parameters = maps.Clone(tracked.Parameters)
 	i.applyStage(s, v1alpha1.StageAdd)
 	return Grant{
-		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Deadline: h.Deadline, Set: i.set.Name, Index: i.spec.Index,
+		StatefulPod: s, Operation: i.op, Ref: i.ref, Stage: v1alpha1.StageAdd, Decision: lock.Decision, Deadline: tracked.Deadline, Set: i.set.Name, Index: i.spec.Index,
 	}
 }

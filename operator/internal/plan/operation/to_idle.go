@@ -80,19 +80,19 @@ func (snap *snapshot) waitStartTime() time.Time {
 }
 
 // isQueued reports whether the step waits only for room in a cap, or for facts that are behind, which arrive within moments.
-func (w LastDecision) isQueued() bool {
-	if w.Verdict != acmrequest.Defer || len(w.Needs) > 0 {
+func (last LastDecision) isQueued() bool {
+	if last.Verdict != acmrequest.Defer || len(last.Needs) > 0 {
 		return false
 	}
-	code := w.systemCode()
+	code := last.systemCode()
 	return code == acmrequest.CodeCapFull || code == acmrequest.CodeFactsBehind
 }
 
 // BlocksToReload returns the names of the blocks with a decision other than cap.full or facts.behind.
-func BlocksToReload(asked SentRequest, said map[Ref]LastDecision) []string {
+func BlocksToReload(asked SentRequest, decisions map[Ref]LastDecision) []string {
 	blocks := map[indexKey]bool{}
 	for _, i := range asked.Request.State.GetInstances() {
-		if !said[Ref{i.Operation, i.Pod}].isQueued() {
+		if !decisions[Ref{i.Operation, i.Pod}].isQueued() {
 			blocks[indexKey{i.Set, i.Index / v1alpha1.BlockSize}] = true
 		}
 	}
@@ -106,7 +106,7 @@ func BlocksToReload(asked SentRequest, said map[Ref]LastDecision) []string {
 // planIdleBlocks plans which blocks the next reconcile may skip. An override may name any step, and any pod may have to show a
 // precondition. So no block is idle while either exists.
 func (snap *snapshot) planIdleBlocks(p *Plan) {
-	overridden := slices.ContainsFunc(snap.names, func(set string) bool { return snap.overrideOf(set) != nil })
+	overridden := slices.ContainsFunc(snap.setNames, func(set string) bool { return snap.overrideOf(set) != nil })
 	if snap.in.Size() <= snap.in.WholeUpTo || overridden || anyPreconditions(snap.in, p.LastDecisions) {
 		return
 	}
@@ -128,7 +128,7 @@ func (snap *snapshot) planIdleBlocks(p *Plan) {
 			p.Idle[name] = b
 		}
 	}
-	for _, set := range snap.names {
+	for _, set := range snap.setNames {
 		snap.wakeBlocksForQueue(p, set)
 	}
 }
@@ -147,13 +147,13 @@ func (snap *snapshot) busyBlocks(p *Plan) map[string]bool {
 		markBusy(a.StatefulPod.Spec.Set, a.StatefulPod.Spec.Index)
 	}
 	for i := range snap.in.Held {
-		if h := &snap.in.Held[i]; h.Phase != approval.Acted {
-			markBusy(h.Set, h.Index)
+		if tracked := &snap.in.Held[i]; tracked.Phase != approval.Acted {
+			markBusy(tracked.Set, tracked.Index)
 		}
 	}
-	for place, list := range snap.byIndex {
-		if len(list) > 1 || snap.desired[place].Presence != v1alpha1.Present || statefulpod.HasOpenGrant(list[0]) || statefulpod.ActiveRebuild(list[0]) != nil {
-			markBusy(place.set, place.index)
+	for key, list := range snap.byIndex {
+		if len(list) > 1 || snap.desired[key].Presence != v1alpha1.Present || statefulpod.HasOpenGrant(list[0]) || statefulpod.ActiveRebuild(list[0]) != nil {
+			markBusy(key.set, key.index)
 		}
 	}
 	return busy
@@ -162,8 +162,8 @@ func (snap *snapshot) busyBlocks(p *Plan) map[string]bool {
 // summarizeIdleSteps adds the instances of the block's open Operations to b, and reports whether they are all idle.
 func (snap *snapshot) summarizeIdleSteps(b *Block, list []*instance) bool {
 	var indices []int32
-	var others []string
-	live := map[string]bool{}
+	var otherNames []string
+	operations := map[string]bool{}
 	for _, i := range list {
 		if i.storedStatus.State.Ended() {
 			continue
@@ -175,7 +175,7 @@ func (snap *snapshot) summarizeIdleSteps(b *Block, list []*instance) bool {
 			return false
 		}
 		b.waiting = b.waiting + 1
-		live[i.op.Name] = true
+		operations[i.op.Name] = true
 		if !i.inRequest {
 			continue
 		}
@@ -186,13 +186,13 @@ func (snap *snapshot) summarizeIdleSteps(b *Block, list []*instance) bool {
 		if i.ref.Pod == v1alpha1.PodName(b.set, i.spec.Index, 0) {
 			indices = append(indices, i.spec.Index)
 		} else {
-			others = append(others, i.ref.Pod)
+			otherNames = append(otherNames, i.ref.Pod)
 		}
 	}
 	if b.queued > 0 {
-		b.backlog = &acmv1.Backlog{Set: b.set, Indices: wireRanges(indices), Pods: others}
+		b.backlog = &acmv1.Backlog{Set: b.set, Indices: wireRanges(indices), Pods: otherNames}
 	}
-	for _, name := range slices.Sorted(maps.Keys(live)) {
+	for _, name := range slices.Sorted(maps.Keys(operations)) {
 		b.operations = append(b.operations, snap.operationSummary(name))
 	}
 	return true
@@ -240,27 +240,27 @@ func isNewerVersion(a, b string) bool {
 
 // podIsIdle reports whether a pod serves, and neither time nor the other blocks can cause a write for it.
 func (snap *snapshot) podIsIdle(s *v1alpha1.StatefulPod) bool {
-	other, _ := changedPVCSizes(snap.sets[s.Spec.Set], s)
+	resized, _ := changedPVCSizes(snap.sets[s.Spec.Set], s)
 	return snap.isAvailable(s) && s.Status.EverAvailable && s.Spec.State == v1alpha1.Running && !s.Spec.OutOfService &&
-		len(other) == 0 && !meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionClaimsReady)
+		len(resized) == 0 && !meta.IsStatusConditionFalse(s.Status.Conditions, v1alpha1.ConditionClaimsReady)
 }
 
-// wakeBlocksForQueue wakes blocks until more steps of the set are asked about than its cap could allow at once. It takes them in the ACM's
-// order: the oldest first, then the highest. If no step that is asked about waits for a cap, a step of an idle block might be
-// approved, so all blocks wake.
+// wakeBlocksForQueue removes blocks from p.Idle until more steps of the set are asked about than its cap could allow at once. It takes
+// them in the ACM's order: the oldest first, then the highest. If no step that is asked about waits for a cap, a step of an idle block
+// might be approved, so it removes all blocks with queued steps.
 func (snap *snapshot) wakeBlocksForQueue(p *Plan, set string) {
-	var waiting []*Block
+	var queuedBlocks []*Block
 	for _, b := range p.Idle {
 		if b.set == set && b.queued > 0 {
-			waiting = append(waiting, b)
+			queuedBlocks = append(queuedBlocks, b)
 		}
 	}
-	if len(waiting) == 0 {
+	if len(queuedBlocks) == 0 {
 		return
 	}
 	asked := 0
 	queued := 0
-	awake := 0
+	queuedInAwakeBlocks := 0
 	for _, i := range snap.instances {
 		if !i.inRequest || i.op.Spec.Set != set || i.op.Spec.Type != v1alpha1.Deployment {
 			continue
@@ -269,17 +269,17 @@ func (snap *snapshot) wakeBlocksForQueue(p *Plan, set string) {
 		if i.lastDecision.isQueued() {
 			queued++
 			if p.Idle[i.op.Spec.PodIndex] == nil {
-				awake++
+				queuedInAwakeBlocks++
 			}
 		}
 	}
-	slices.SortFunc(waiting, func(a, b *Block) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.number, a.number)) })
-	for _, b := range waiting {
-		if awake > int(snap.maxUnavailable(set)) && (queued > 0 || asked == 0) {
+	slices.SortFunc(queuedBlocks, func(a, b *Block) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.number, a.number)) })
+	for _, b := range queuedBlocks {
+		if queuedInAwakeBlocks > int(snap.maxUnavailable(set)) && (queued > 0 || asked == 0) {
 			return
 		}
 		delete(p.Idle, b.name)
-		awake += b.queued
+		queuedInAwakeBlocks += b.queued
 		if snap.indexes[b.name] == nil { // this reconcile has skipped it
 			p.Woken = true
 		}

@@ -18,22 +18,22 @@ const reasonPolicyRefused = "Refused"
 // planPolicyCondition plans the condition PolicyAccepted. The condition exists only while the ACM rejects the policy, so that a set with
 // a valid policy costs no write. A condition from an earlier leadership term stays until this term gets an answer.
 func (snap *snapshot) planPolicyCondition(p *Plan) {
-	said := snap.in.PolicyStatus
-	if said == nil {
+	policyStatus := snap.in.PolicyStatus
+	if policyStatus == nil {
 		return
 	}
-	for _, name := range snap.names {
+	for _, name := range snap.setNames {
 		set := snap.sets[name]
-		if set.Spec.Policy != said.Policy {
+		if set.Spec.Policy != policyStatus.Policy {
 			continue
 		}
-		had := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionPolicyAccepted)
+		stored := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionPolicyAccepted)
 		message := ""
-		if said.Problem != "" {
-			message = fmt.Sprintf("the ACM refuses the newest policy %s and goes on with the last good one, if it has one: %s", said.Policy, said.Problem)
+		if policyStatus.Problem != "" {
+			message = fmt.Sprintf("the ACM refuses the newest policy %s and goes on with the last good one, if it has one: %s", policyStatus.Policy, policyStatus.Problem)
 		}
-		stillAccepted := had == nil && message == ""
-		sameProblem := had != nil && had.Message == message
+		stillAccepted := stored == nil && message == ""
+		sameProblem := stored != nil && stored.Message == message
 		if stillAccepted || sameProblem {
 			continue
 		}

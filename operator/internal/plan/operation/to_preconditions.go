@@ -49,23 +49,23 @@ func Notices(in Input, lastDecisions map[Ref]LastDecision) []Notice {
 	if !anyPreconditions(in, lastDecisions) {
 		return nil
 	}
-	b := newAnnotations(in, lastDecisions)
+	a := newAnnotations(in, lastDecisions)
 	for _, ref := range slices.SortedFunc(maps.Keys(lastDecisions), compareRefs) {
-		needs := b.openPreconditions(ref)
+		needs := a.openPreconditions(ref)
 		if len(needs) == 0 {
 			continue
 		}
-		if b.awaitsRecord[ref] && !b.anyPodShows(ref.Pod) {
+		if a.awaitsRecord[ref] && !a.anyPodShows(ref.Pod) {
 			continue
 		}
-		for _, pod := range b.recipientsOf(ref) {
-			b.wanted[pod] = append(b.wanted[pod], needs...)
+		for _, pod := range a.recipientsOf(ref) {
+			a.wanted[pod] = append(a.wanted[pod], needs...)
 		}
 	}
 	var list []Notice
-	for _, name := range slices.Sorted(maps.Keys(b.pods)) {
-		pod := b.pods[name]
-		if value := b.annotationValue(name); value != pod.Annotations[v1alpha1.AnnotationNeeds] {
+	for _, name := range slices.Sorted(maps.Keys(a.pods)) {
+		pod := a.pods[name]
+		if value := a.annotationValue(name); value != pod.Annotations[v1alpha1.AnnotationNeeds] {
 			list = append(list, Notice{Pod: pod, Needs: value})
 		}
 	}
@@ -102,7 +102,7 @@ type annotations struct {
 }
 
 func newAnnotations(in Input, lastDecisions map[Ref]LastDecision) *annotations {
-	b := &annotations{
+	a := &annotations{
 		lastDecisions: lastDecisions, hasExistingPod: map[Ref]bool{}, awaitsRecord: map[Ref]bool{}, now: in.Now, pods: map[string]*corev1.Pod{},
 		available: map[string]bool{}, shown: map[string][]Precondition{}, wanted: map[string][]Precondition{},
 	}
@@ -113,10 +113,10 @@ func newAnnotations(in Input, lastDecisions map[Ref]LastDecision) *annotations {
 	for i := range in.Operations {
 		op := &in.Operations[i]
 		for _, inst := range op.Spec.Instances {
-			b.hasExistingPod[Ref{op.Name, inst.Pod}] = op.Spec.Type != v1alpha1.ScaleOut
+			a.hasExistingPod[Ref{op.Name, inst.Pod}] = op.Spec.Type != v1alpha1.ScaleOut
 			for _, name := range []string{inst.Pod, v1alpha1.PodName(op.Spec.Set, inst.Index, inst.Replacement)} {
 				ref := Ref{op.Name, name}
-				b.awaitsRecord[ref] = asksToDeregister(op, statefulPods[inst.Pod], lastDecisions[ref].Needs)
+				a.awaitsRecord[ref] = asksToDeregister(op, statefulPods[inst.Pod], lastDecisions[ref].Needs)
 			}
 		}
 	}
@@ -126,13 +126,13 @@ func newAnnotations(in Input, lastDecisions map[Ref]LastDecision) *annotations {
 		if s == nil || !statefulpod.Owned(s, p) || p.DeletionTimestamp != nil {
 			continue
 		}
-		b.pods[p.Name] = p
-		b.available[p.Name] = statefulpod.AvailabilityOf(s, p, in.Now).Available
+		a.pods[p.Name] = p
+		a.available[p.Name] = statefulpod.AvailabilityOf(s, p, in.Now).Available
 		if text := p.Annotations[v1alpha1.AnnotationNeeds]; text != "" {
-			b.shown[p.Name] = readPreconditions(text)
+			a.shown[p.Name] = readPreconditions(text)
 		}
 	}
-	return b
+	return a
 }
 
 // readPreconditions parses the annotation. An unreadable value is somebody else's, and counts as empty.
@@ -149,8 +149,8 @@ func readPreconditions(text string) []Precondition {
 //
 // An approval can name preconditions too, in the policy's warnings. The published ones may have been canceled just before the
 // approval, and a new etcd learner must still be promoted.
-func (b *annotations) openPreconditions(ref Ref) []Precondition {
-	last := b.lastDecisions[ref]
+func (a *annotations) openPreconditions(ref Ref) []Precondition {
+	last := a.lastDecisions[ref]
 	var list []Precondition
 	for _, n := range last.Needs {
 		entry := Precondition{Operation: ref.Operation, Pod: ref.Pod, Action: n.Action, Subject: n.Subject}
@@ -162,9 +162,9 @@ func (b *annotations) openPreconditions(ref Ref) []Precondition {
 	if !keepsPublishedNeeds(last) {
 		return list
 	}
-	for _, name := range slices.Sorted(maps.Keys(b.shown)) {
-		for _, n := range b.shown[name] {
-			ofOtherLiveStep := n.Operation != ref.Operation && b.isLive(n)
+	for _, name := range slices.Sorted(maps.Keys(a.shown)) {
+		for _, n := range a.shown[name] {
+			ofOtherLiveStep := n.Operation != ref.Operation && a.isLive(n)
 			if n.Pod != ref.Pod || ofOtherLiveStep {
 				continue
 			}
@@ -178,30 +178,31 @@ func (b *annotations) openPreconditions(ref Ref) []Precondition {
 }
 
 // isLive reports whether the precondition's step has not ended.
-func (b *annotations) isLive(n Precondition) bool {
-	_, ok := b.lastDecisions[Ref{n.Operation, n.Pod}]
+func (a *annotations) isLive(n Precondition) bool {
+	_, ok := a.lastDecisions[Ref{n.Operation, n.Pod}]
 	return ok
 }
 
 // keepsPublishedNeeds reports whether the step's published preconditions stay, because the policy has said nothing new: it approved, could
 // not be asked, or lacks a fact. Other obstacles do not count. They may last long, and preparing this step must not hinder the step that
 // goes first. But pods that may prepare together stay prepared while they wait for their turn.
-func keepsPublishedNeeds(w LastDecision) bool {
-	if w.needsAreWithheld() {
+func keepsPublishedNeeds(last LastDecision) bool {
+	if last.needsAreWithheld() {
 		return false
 	}
-	code := w.systemCode()
-	if w.Verdict == acmrequest.Approve || code == acmrequest.CodeCapFull || code == acmrequest.CodeNodeOthers {
+	code := last.systemCode()
+	if last.Verdict == acmrequest.Approve || code == acmrequest.CodeCapFull || code == acmrequest.CodeNodeOthers {
 		return true
 	}
-	preparesWithOthers := w.MaxPreparing > 1 && len(w.Needs) == 0
+	preparesWithOthers := last.MaxPreparing > 1 && len(last.Needs) == 0
 	if preparesWithOthers && code != acmrequest.CodePaused && code != acmrequest.CodeNodeTurn {
 		return true
 	}
-	unknown := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindUnknownFact }
-	if w.Verdict == acmrequest.Defer && len(w.Needs) == 0 && slices.ContainsFunc(w.Reasons, unknown) {
+	isUnknownFact := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindUnknownFact }
+	if last.Verdict == acmrequest.Defer && len(last.Needs) == 0 && slices.ContainsFunc(last.Reasons, isUnknownFact) {
 		return true
 	}
+	// The codes of these families say that there is no usable decision, and nothing about the needs.
 	family, _, _ := strings.Cut(code, ".")
 	return slices.Contains([]string{"acm", "facts", "policy", "bundle", "grant", "state", "session", "eviction"}, family)
 }
@@ -209,39 +210,39 @@ func keepsPublishedNeeds(w LastDecision) bool {
 // recipientsOf returns the Pods that should show an instance's preconditions. Normally that is the instance's own Pod. If
 // that Pod is missing, new or unresponsive, the first available Pods stand in. They keep the entry at least until the
 // own Pod shows it.
-func (b *annotations) recipientsOf(ref Ref) []string {
+func (a *annotations) recipientsOf(ref Ref) []string {
 	var list []string
-	alone := false
-	if own := b.pods[ref.Pod]; own != nil && b.hasExistingPod[ref] {
+	ownPodIsEnough := false
+	if own := a.pods[ref.Pod]; own != nil && a.hasExistingPod[ref] {
 		list = append(list, own.Name)
-		alone = !b.isUnresponsive(own)
-		if alone && b.podShows(own.Name, ref.Pod) {
+		ownPodIsEnough = !a.isUnresponsive(own)
+		if ownPodIsEnough && a.podShows(own.Name, ref.Pod) {
 			return list
 		}
 	}
-	others := slices.DeleteFunc(slices.Sorted(maps.Keys(b.pods)), func(name string) bool { return name == ref.Pod })
-	hear := 0
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(a.pods)), func(name string) bool { return name == ref.Pod })
+	availableRecipients := 0
 	for _, name := range others {
-		if b.podShows(name, ref.Pod) {
+		if a.podShows(name, ref.Pod) {
 			list = append(list, name)
-			if b.available[name] {
-				hear++
+			if a.available[name] {
+				availableRecipients++
 			}
 		}
 	}
 	for _, name := range others {
-		if !alone && hear < substituteRecipients && b.available[name] && !b.podShows(name, ref.Pod) {
+		if !ownPodIsEnough && availableRecipients < substituteRecipients && a.available[name] && !a.podShows(name, ref.Pod) {
 			list = append(list, name)
-			hear++
+			availableRecipients++
 		}
 	}
 	return list
 }
 
 // anyPodShows reports whether any Pod's annotation has a precondition for the given pod.
-func (b *annotations) anyPodShows(pod string) bool {
-	for name := range b.shown {
-		if b.podShows(name, pod) {
+func (a *annotations) anyPodShows(pod string) bool {
+	for name := range a.shown {
+		if a.podShows(name, pod) {
 			return true
 		}
 	}
@@ -249,27 +250,27 @@ func (b *annotations) anyPodShows(pod string) bool {
 }
 
 // podShows reports whether the annotation of the Pod called name has a precondition for the given pod.
-func (b *annotations) podShows(name, pod string) bool {
-	return slices.ContainsFunc(b.shown[name], func(n Precondition) bool { return n.Pod == pod })
+func (a *annotations) podShows(name, pod string) bool {
+	return slices.ContainsFunc(a.shown[name], func(n Precondition) bool { return n.Pod == pod })
 }
 
 // isUnresponsive reports whether the Pod has not been Ready for unresponsiveAfter.
-func (b *annotations) isUnresponsive(pod *corev1.Pod) bool {
+func (a *annotations) isUnresponsive(pod *corev1.Pod) bool {
 	since := pod.CreationTimestamp.Time
 	if c := statefulpod.PodCondition(pod, corev1.PodReady); c != nil {
 		since = c.LastTransitionTime.Time
 	}
-	return !statefulpod.ReportsReady(pod) && !b.now.Before(since.Add(unresponsiveAfter))
+	return !statefulpod.ReportsReady(pod) && !a.now.Before(since.Add(unresponsiveAfter))
 }
 
 // annotationValue returns the JSON that the Pod is to show. If there are too many entries, those that it already shows are kept first.
-func (b *annotations) annotationValue(name string) string {
-	list := b.wanted[name]
+func (a *annotations) annotationValue(name string) string {
+	list := a.wanted[name]
 	if len(list) == 0 {
 		return ""
 	}
 	if len(list) > maxPublished {
-		slices.SortStableFunc(list, func(x, y Precondition) int { return cmp.Compare(b.noveltyRank(name, x), b.noveltyRank(name, y)) })
+		slices.SortStableFunc(list, func(x, y Precondition) int { return cmp.Compare(a.noveltyRank(name, x), a.noveltyRank(name, y)) })
 		list = list[:maxPublished]
 	}
 	slices.SortFunc(list, comparePreconditions)
@@ -281,8 +282,8 @@ func (b *annotations) annotationValue(name string) string {
 }
 
 // noveltyRank returns 0 if the Pod already shows the precondition, and otherwise 1.
-func (b *annotations) noveltyRank(name string, n Precondition) int {
-	if slices.ContainsFunc(b.shown[name], func(o Precondition) bool { return comparePreconditions(o, n) == 0 }) {
+func (a *annotations) noveltyRank(name string, n Precondition) int {
+	if slices.ContainsFunc(a.shown[name], func(o Precondition) bool { return comparePreconditions(o, n) == 0 }) {
 		return 0
 	}
 	return 1

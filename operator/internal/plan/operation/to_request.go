@@ -31,8 +31,8 @@ const maxAdded = 2 * maxPending
 
 // assignReasons decides which instances go into the request, and gives every other waiting instance its reason.
 func (snap *snapshot) assignReasons(p *Plan) {
-	pending, added := snap.unusedApprovals(p)
-	later := fmt.Sprintf("waiting until some of the %d pods before it are created", maxAdded)
+	hasApproval, newPods := snap.unusedApprovals(p)
+	tooManyNewPods := fmt.Sprintf("waiting until some of the %d pods before it are created", maxAdded)
 	for _, i := range snap.instances {
 		state := i.status.state
 		if state != v1alpha1.Waiting && state != v1alpha1.Denied {
@@ -47,13 +47,13 @@ func (snap *snapshot) assignReasons(p *Plan) {
 			i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "the step is canceled; its preparation is being undone"})
 		case i.desiredChange != changeDesired && !i.swapContinues(), i.set == nil, i.old.statefulPod == nil && i.op.Spec.Type != v1alpha1.ScaleOut:
 			i.deferAsNotAsked("waiting for the operator's cache to show the PodIndex that requests this step")
-		case why.Code == "" && i.op.Spec.Type == v1alpha1.ScaleOut && state == v1alpha1.Waiting && !pending[i.ref] && added >= maxAdded:
-			i.deferAsNotAsked(later)
+		case why.Code == "" && i.op.Spec.Type == v1alpha1.ScaleOut && state == v1alpha1.Waiting && !hasApproval[i.ref] && newPods >= maxAdded:
+			i.deferAsNotAsked(tooManyNewPods)
 		case why.Code == "":
-			if i.op.Spec.Type == v1alpha1.ScaleOut && !pending[i.ref] {
-				added++
+			if i.op.Spec.Type == v1alpha1.ScaleOut && !hasApproval[i.ref] {
+				newPods++
 			}
-			i.inRequest = !pending[i.ref]
+			i.inRequest = !hasApproval[i.ref]
 			i.deferAsNotAsked(defaultMessages[acmrequest.CodeNotAsked])
 			if i.lastDecision.WaitingSince.IsZero() {
 				i.lastDecision.WaitingSince = snap.waitStartTime()
@@ -63,26 +63,26 @@ func (snap *snapshot) assignReasons(p *Plan) {
 }
 
 // unusedApprovals returns the instances with an approval that is neither recorded nor void, and how many of those are for new pods.
-func (snap *snapshot) unusedApprovals(p *Plan) (pending map[Ref]bool, added int) {
-	pending = map[Ref]bool{}
+func (snap *snapshot) unusedApprovals(p *Plan) (hasApproval map[Ref]bool, newPods int) {
+	hasApproval = map[Ref]bool{}
 	void := sets.New(p.Void...)
 	for i := range snap.in.Held {
-		if h := &snap.in.Held[i]; h.Phase == approval.Received && !void.Has(h.Decision) {
-			pending[Ref{h.Operation, h.Pod}] = true
-			if h.Type == v1alpha1.ScaleOut {
-				added++
+		if tracked := &snap.in.Held[i]; tracked.Phase == approval.Received && !void.Has(tracked.Decision) {
+			hasApproval[Ref{tracked.Operation, tracked.Pod}] = true
+			if tracked.Type == v1alpha1.ScaleOut {
+				newPods++
 			}
 		}
 	}
-	return pending, added
+	return hasApproval, newPods
 }
 
 // deferAsNotAsked replaces a waiting instance's last decision by a deferral with the given message, unless it is a deferral that still applies.
 func (i *instance) deferAsNotAsked(why string) {
 	last := i.lastDecision
 	// The ACM gives bundle.missing too, so the author counts.
-	eitherAuthor := last.Code() == acmrequest.CodeNoBundle || last.Code() == acmrequest.CodeRebuildWaiting
-	wasObstacle := obstacleCodes[last.systemCode()] || (eitherAuthor && last.Reasons[0].Author == v1alpha1.AuthorOperator)
+	acmUsesCodeToo := last.Code() == acmrequest.CodeNoBundle || last.Code() == acmrequest.CodeRebuildWaiting
+	wasObstacle := obstacleCodes[last.systemCode()] || (acmUsesCodeToo && last.Reasons[0].Author == v1alpha1.AuthorOperator)
 	outdated := last.Code() == "" || wasObstacle
 	if i.status.state == v1alpha1.Waiting && (outdated || last.Verdict != acmrequest.Defer) {
 		i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: why})
@@ -99,18 +99,18 @@ func (i *instance) swapContinues() bool {
 func (snap *snapshot) buildRequest(p *Plan) {
 	q := &acmv1.EvaluateRequest{Session: &acmv1.Session{Term: snap.in.Term, Age: durationpb.New(snap.in.Age), ExclusiveFor: durationpb.New(snap.in.ExclusiveFor)}}
 	p.Request = acmrequest.Question{Application: snap.in.Application, Session: snap.in.Session, State: q}
-	if len(snap.names) > 0 && snap.conflict == "" {
-		first := snap.sets[snap.names[0]]
+	if len(snap.setNames) > 0 && snap.conflict == "" {
+		first := snap.sets[snap.setNames[0]]
 		p.Request.Policy = first.Spec.Policy
 		p.Request.ACM = first.ACMName()
 	}
-	held := snap.approvalsToReport(p)
-	for _, h := range held {
-		q.Holding = append(q.Holding, snap.reportApproval(h))
+	approvals := snap.approvalsToReport(p)
+	for _, tracked := range approvals {
+		q.Holding = append(q.Holding, snap.reportApproval(tracked))
 	}
 	q.Caps = []*acmv1.Cap{wireCap("", snap.caps.application)}
-	q.History = snap.buildHistory(held)
-	for _, n := range snap.names {
+	q.History = snap.buildHistory(approvals)
+	for _, n := range snap.setNames {
 		q.ApplicationMaxUnavailable = max(q.ApplicationMaxUnavailable, snap.caps.application.max+snap.extraUnavailable(n))
 		q.Sets = append(q.Sets, snap.requestSet(n))
 		q.Caps = append(q.Caps, wireCap(n, snap.caps.sets[n]))
@@ -145,7 +145,7 @@ func (snap *snapshot) buildRequest(p *Plan) {
 	snap.addIdleSummaries(q)
 	snap.addOverrides(q)
 	// Under mode Observe a step comes without notice. The heartbeat keeps the ACM collecting facts, and sends it the wanted pods and the caps.
-	observed := slices.ContainsFunc(snap.names, func(n string) bool { return workload.FactsOf(snap.sets[n]).Observed })
+	observed := slices.ContainsFunc(snap.setNames, func(n string) bool { return workload.FactsOf(snap.sets[n]).Observed })
 	p.Open = p.Request.Policy != "" && (observed || len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
 }
 
@@ -154,9 +154,9 @@ func (snap *snapshot) requestSet(name string) *acmv1.PodSet {
 	s := snap.sets[name]
 	wanted := snap.wanted[name]
 	known := slices.Clone(wanted)
-	for place := range snap.byIndex { // an application is not new while pods that are to go have its data
-		if place.set == name {
-			known = append(known, place.index)
+	for key := range snap.byIndex { // an application is not new while pods that are to go have its data
+		if key.set == name {
+			known = append(known, key.index)
 		}
 	}
 	idle, _ := snap.idleIndices(name)
@@ -194,12 +194,12 @@ func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
 		q.CapUnit = wireUnit(snap.caps.unitOf(snap.capIndexOf(i)))
 		q.CapExempt = snap.isCapExempt(i, down)
 	}
-	q.DeletesData = q.DeletesData || snap.askedAsLoss(i) || snap.askedAsRebuild(i)
+	q.DeletesData = q.DeletesData || snap.askedAsDiskLoss(i) || snap.askedAsRebuild(i)
 	if i.isRebuild() && i.status.stage == v1alpha1.StageRelease {
 		q.Counterpart = i.spec.Pod // the rules for a swap ask whether the counterpart has caught up
 	}
 	q.Deadline = wireTime(snap.forcedRemovalTime(i))
-	if i.op.Spec.Type == v1alpha1.SwapPods && !i.handsOver() {
+	if i.op.Spec.Type == v1alpha1.SwapPods && !i.inHandoverPrecheck() {
 		q.Counterpart = i.podName(!i.status.forReplacement)
 	}
 	if s := i.statefulPod(); s != nil {
@@ -208,6 +208,7 @@ func (snap *snapshot) requestInstance(i *instance) *acmv1.Instance {
 	if i.status.stage == v1alpha1.StageAdd && !i.status.state.InFlight() {
 		q.OldClaims = snap.oldPVCs(i)
 	}
+	// In a swap, the grant of the stage's own StatefulPod takes precedence over the lock on the old one.
 	if g := i.old.grantFor(i.op.Name); g != nil && i.status.state.InFlight() {
 		q.DecisionId = g.Decision
 	}
@@ -225,15 +226,15 @@ func (snap *snapshot) oldPVCs(i *instance) []*acmv1.OldClaim {
 	var old []*acmv1.OldClaim
 	for _, t := range i.set.Spec.VolumeClaimTemplates {
 		name := v1alpha1.ClaimName(t.Name, i.ref.Pod)
-		if c := snap.pvcs[name]; c != nil && !createdFor(i, c) {
+		if c := snap.pvcs[name]; c != nil && !wasCreatedByEarlierTry(i, c) {
 			old = append(old, &acmv1.OldClaim{Name: name, Created: wireTime(c.CreationTimestamp.Time)})
 		}
 	}
 	return old
 }
 
-// createdFor reports whether an earlier try of the instance created the PVC, and was interrupted before the Pod. Such a PVC is empty.
-func createdFor(i *instance, pvc *corev1.PersistentVolumeClaim) bool {
+// wasCreatedByEarlierTry reports whether an earlier try of the instance created the PVC, and was interrupted before the Pod. Such a PVC is empty.
+func wasCreatedByEarlierTry(i *instance, pvc *corev1.PersistentVolumeClaim) bool {
 	s := i.statefulPod()
 	return s != nil && !s.Status.EverAvailable && !pvc.CreationTimestamp.Before(&s.CreationTimestamp)
 }
@@ -263,11 +264,11 @@ func (snap *snapshot) approvalsToReport(p *Plan) []*approval.Tracked {
 	open := snap.openDecisions()
 	var list []*approval.Tracked
 	for i := range snap.in.Held {
-		h := &snap.in.Held[i]
-		received := h.Phase == approval.Received && !slices.Contains(p.Void, h.Decision) && !slices.Contains(p.Recorded, h.Decision)
-		outcomeUnknown := h.Phase == approval.Unknown && open[h.Decision]
+		tracked := &snap.in.Held[i]
+		received := tracked.Phase == approval.Received && !slices.Contains(p.Void, tracked.Decision) && !slices.Contains(p.Recorded, tracked.Decision)
+		outcomeUnknown := tracked.Phase == approval.Unknown && open[tracked.Decision]
 		if received || outcomeUnknown {
-			list = append(list, h)
+			list = append(list, tracked)
 		}
 	}
 	slices.SortFunc(list, func(a, b *approval.Tracked) int { return strings.Compare(a.Decision, b.Decision) })
@@ -275,21 +276,21 @@ func (snap *snapshot) approvalsToReport(p *Plan) []*approval.Tracked {
 }
 
 // reportApproval returns the request's entry for an approval, and counts the approval against the caps. Call it after planGrants.
-func (snap *snapshot) reportApproval(h *approval.Tracked) *acmv1.Holding {
-	told := &acmv1.Holding{
-		DecisionId: h.Decision, Operation: h.Operation, Type: wireType(h.Type), Stage: wireStage(h.Stage), Set: h.Set, Pod: h.Pod,
-		Index: h.Index, Incarnation: h.Incarnation, OutcomeUnknown: h.Phase == approval.Unknown, ApprovedAt: wireTime(h.At),
+func (snap *snapshot) reportApproval(tracked *approval.Tracked) *acmv1.Holding {
+	entry := &acmv1.Holding{
+		DecisionId: tracked.Decision, Operation: tracked.Operation, Type: wireType(tracked.Type), Stage: wireStage(tracked.Stage), Set: tracked.Set, Pod: tracked.Pod,
+		Index: tracked.Index, Incarnation: tracked.Incarnation, OutcomeUnknown: tracked.Phase == approval.Unknown, ApprovedAt: wireTime(tracked.At),
 	}
-	unit := indexKey{h.Set, h.Index}
-	if i := snap.instanceOf(h.Operation, h.Pod); i != nil && !i.status.state.Ended() {
-		told.Cause = i.op.Spec.Cause
-		told.DeletesData = snap.rulesOf(i).deletesPVCs
+	unit := indexKey{tracked.Set, tracked.Index}
+	if i := snap.instanceOf(tracked.Operation, tracked.Pod); i != nil && !i.status.state.Ended() {
+		entry.Cause = i.op.Spec.Cause
+		entry.DeletesData = snap.rulesOf(i).deletesPVCs
 		unit = snap.capIndexOf(i)
 	}
-	if costsAvailability(h.Stage) {
+	if costsAvailability(tracked.Stage) {
 		snap.caps.markUnavailable(unit)
 	}
-	return told
+	return entry
 }
 
 func (snap *snapshot) requestPods() []*acmv1.PodVersion {
@@ -302,12 +303,12 @@ func (snap *snapshot) requestPods() []*acmv1.PodVersion {
 }
 
 func (snap *snapshot) requestPod(p *corev1.Pod) *acmv1.PodVersion {
-	shown := &acmv1.PodVersion{Name: p.Name, Uid: string(p.UID), ResourceVersion: p.ResourceVersion, Ready: statefulpod.Ready(p)}
+	entry := &acmv1.PodVersion{Name: p.Name, Uid: string(p.UID), ResourceVersion: p.ResourceVersion, Ready: statefulpod.Ready(p)}
 	if spod := snap.statefulPods[p.Name]; spod != nil && spod.Spec.MinReadySeconds > 0 {
 		a := statefulpod.AvailabilityOf(spod, p, snap.in.Now)
-		shown.Settling = a.Ready && !a.Available
+		entry.Settling = a.Ready && !a.Available
 	}
-	return shown
+	return entry
 }
 
 // sortedStatefulPods lists the StatefulPods that match, by name.

@@ -70,7 +70,7 @@ func restorePreviousSpec(s *v1alpha1.StatefulPod) {
 		return // it was the lock only
 	}
 	if p := g.Previous; p != nil {
-		if n := len(s.Spec.TakenDownAt); n > 0 && takesDown(g.Stage, p.OutOfService) {
+		if n := len(s.Spec.TakenDownAt); n > 0 && countsAsTakeDown(g.Stage, p.OutOfService) {
 			s.Spec.TakenDownAt = s.Spec.TakenDownAt[:n-1]
 		}
 		s.Spec.Revision = p.Revision

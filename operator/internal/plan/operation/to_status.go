@@ -59,14 +59,15 @@ func (snap *snapshot) planStatuses(p *Plan) {
 const shortLivedFor = 2 * time.Second
 
 // isShortLived reports whether a drain's status would be outdated before anybody reads it. Such a status is written only if it lasts.
+// It schedules a reconcile for that time.
 func (snap *snapshot) isShortLived(op *v1alpha1.Operation, next *v1alpha1.OperationStatus) bool {
 	list := snap.byOperation[op.Name]
 	if snap.line == nil || op.Spec.Type != v1alpha1.Disrupt || len(list) != 1 || snap.statusIsUrgent(op, next) {
 		return false
 	}
 	var until time.Time
-	if h := list[0].currentSide().approval; h != nil && list[0].status.state == v1alpha1.Granted {
-		until = h.At.Add(shortLivedFor)
+	if tracked := list[0].currentSide().approval; tracked != nil && list[0].status.state == v1alpha1.Granted {
+		until = tracked.At.Add(shortLivedFor)
 	} else if len(op.Status.Instances) == 0 && list[0].lastDecision.systemCode() == acmrequest.CodeNotAsked {
 		until = op.CreationTimestamp.Add(shortLivedFor)
 	}
@@ -78,6 +79,7 @@ func (snap *snapshot) isShortLived(op *v1alpha1.Operation, next *v1alpha1.Operat
 const outOfDateFor = 5 * time.Second
 
 // messageIsOutdated reports whether the stored message about a pod in flight has changed, and its state is older than outOfDateFor.
+// If the state is younger, it schedules a reconcile for that time.
 func (snap *snapshot) messageIsOutdated(old, next *v1alpha1.OperationStatus) bool {
 	if old.Message == next.Message || next.Since == nil || !v1alpha1.InstanceState(next.State).InFlight() {
 		return false
@@ -107,9 +109,9 @@ func (snap *snapshot) noteApproval(i *instance) {
 // preconditionsUnder returns the needs that an approval has while its step runs: from the approval in memory, or else from the
 // last decision.
 func (i *instance) preconditionsUnder(decision string) []v1alpha1.Need {
-	for _, h := range []*approval.Tracked{i.currentSide().approval, i.old.approval} {
-		if h != nil && h.Decision == decision {
-			return h.Needs
+	for _, tracked := range []*approval.Tracked{i.currentSide().approval, i.old.approval} {
+		if tracked != nil && tracked.Decision == decision {
+			return tracked.Needs
 		}
 	}
 	if i.lastDecision.DecisionID == decision && i.lastDecision.Verdict == acmrequest.Approve {
@@ -170,13 +172,13 @@ func (snap *snapshot) markComplete(op *v1alpha1.Operation, next *v1alpha1.Operat
 	next.State = stateComplete
 	next.Reason = ""
 	next.Message = ""
-	ends := func(state v1alpha1.InstanceState) bool {
+	anyEndedAs := func(state v1alpha1.InstanceState) bool {
 		return slices.ContainsFunc(next.Instances, func(s v1alpha1.InstanceStatus) bool { return s.State == state })
 	}
 	switch {
-	case ends(v1alpha1.Succeeded):
+	case anyEndedAs(v1alpha1.Succeeded):
 		// One pod that has succeeded is enough for the state Complete.
-	case ends(v1alpha1.Superseded):
+	case anyEndedAs(v1alpha1.Superseded):
 		next.State = string(v1alpha1.Superseded)
 	default:
 		next.State = string(v1alpha1.Withdrawn)

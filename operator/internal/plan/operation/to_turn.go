@@ -30,12 +30,12 @@ func (snap *snapshot) buildNodeLine() {
 }
 
 // maintenanceRequestFor returns the index's maintenance request; nil without one.
-func (snap *snapshot) maintenanceRequestFor(place indexKey) *v1alpha1.MaintenanceWish {
-	x := snap.indexes[v1alpha1.PodIndexName(place.set, place.index/v1alpha1.BlockSize)]
+func (snap *snapshot) maintenanceRequestFor(key indexKey) *v1alpha1.MaintenanceWish {
+	x := snap.indexes[v1alpha1.PodIndexName(key.set, key.index/v1alpha1.BlockSize)]
 	if x == nil {
 		return nil
 	}
-	at := slices.IndexFunc(x.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == place.index })
+	at := slices.IndexFunc(x.Spec.Maintenance, func(m v1alpha1.MaintenanceWish) bool { return m.Index == key.index })
 	if at < 0 {
 		return nil
 	}
@@ -62,7 +62,7 @@ func (snap *snapshot) nodeToWaitFor(i *instance) string {
 	return node
 }
 
-func waitsForTurn(node string) v1alpha1.Reason {
+func turnWaitReason(node string) v1alpha1.Reason {
 	return v1alpha1.Reason{Code: acmrequest.CodeNodeTurn, Message: fmt.Sprintf("node %s waits for its turn: other nodes come first, or another application holds it", node)}
 }
 
@@ -75,18 +75,18 @@ func (snap *snapshot) turnObstacle(i *instance) v1alpha1.Reason {
 	}
 	t := snap.line.Turn(node)
 	last := i.lastDecision
-	held := last.Code() != "" && !turn.InLine(last.systemCode())
+	blocksNode := last.Code() != "" && !turn.InLine(last.systemCode())
 	switch {
-	case !t.HasTicket() && held, t.HasTicket() && snap.line.First == node:
+	case !t.HasTicket() && blocksNode, t.HasTicket() && snap.line.First == node:
 		return v1alpha1.Reason{}
 	case t == nil:
 		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: fmt.Sprintf("waiting until node %s has its place in the order of drains", node)}
 	}
-	return waitsForTurn(node)
+	return turnWaitReason(node)
 }
 
 // whyTooEarly returns why a valid approval may not be recorded before its node's turn, and whether it is kept meanwhile.
-func (snap *snapshot) whyTooEarly(i *instance, h *approval.Tracked) (why v1alpha1.Reason, keep bool) {
+func (snap *snapshot) whyTooEarly(i *instance, tracked *approval.Tracked) (why v1alpha1.Reason, keep bool) {
 	node := snap.nodeToWaitFor(i)
 	if node == "" {
 		return why, false
@@ -94,19 +94,19 @@ func (snap *snapshot) whyTooEarly(i *instance, h *approval.Tracked) (why v1alpha
 	t := snap.line.Turn(node)
 	switch {
 	case !t.HasTicket():
-		return waitsForTurn(node), false
+		return turnWaitReason(node), false
 	case t.State == turn.Asking:
 		return v1alpha1.Reason{Code: acmrequest.CodeNodeOthers, Message: fmt.Sprintf("approved; the pod stops once the other applications on node %s are approved too", node)}, true
-	case h.At.Before(t.Since.Add(-maxKeptAge)):
+	case tracked.At.Before(t.Since.Add(-maxKeptAge)):
 		return reasonOf(acmrequest.CodeStateChanged), false
 	}
 	return why, false
 }
 
 // wakeForTurn schedules the next reconcile for a step that waits for its node's turn.
-func (snap *snapshot) wakeForTurn(i *instance, consider func(time.Time)) {
+func (snap *snapshot) wakeForTurn(i *instance, wakeAt func(time.Time)) {
 	if i.status.state == v1alpha1.Waiting && !i.inRequest && snap.nodeToWaitFor(i) != "" {
-		consider(snap.in.Now.Add(turnRetry))
+		wakeAt(snap.in.Now.Add(turnRetry))
 	}
 }
 
@@ -119,9 +119,9 @@ func concernsTurn(before, next *v1alpha1.OperationStatus) bool {
 		if n < len(before.Instances) {
 			was = before.Instances[n]
 		}
-		held := len(was.Reasons) > 0 && !turn.InLine(code(was))
+		blockedNode := len(was.Reasons) > 0 && !turn.InLine(code(was))
 		nowApproved := code(s) == acmrequest.CodeNodeOthers
-		stoppedHolding := code(s) == acmrequest.CodeNodeTurn && held
+		stoppedHolding := code(s) == acmrequest.CodeNodeTurn && blockedNode
 		if code(s) != code(was) && (nowApproved || stoppedHolding) {
 			return true
 		}

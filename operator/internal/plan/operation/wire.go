@@ -36,9 +36,9 @@ func wireRanges(indices []int32, more ...indexrange.Range) []*acmv1.IndexRange {
 // wireUnit returns the protocol's name for what a cap counts: "set/index".
 func wireUnit(unit indexKey) string { return unit.set + "/" + strconv.Itoa(int(unit.index)) }
 
-func wireCap(set string, b *hardCap) *acmv1.Cap {
-	c := &acmv1.Cap{Set: set, Limit: b.max}
-	for unit := range b.unavailable {
+func wireCap(set string, from *hardCap) *acmv1.Cap {
+	c := &acmv1.Cap{Set: set, Limit: from.max}
+	for unit := range from.unavailable {
 		c.Taken = append(c.Taken, wireUnit(unit))
 	}
 	slices.Sort(c.Taken)

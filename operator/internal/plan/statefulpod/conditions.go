@@ -33,49 +33,47 @@ type conditionWriter struct {
 	next *v1alpha1.StatefulPodStatus
 }
 
-func (f conditionWriter) setCondition(kind string, yes bool, reason, text string) {
-	status := metav1.ConditionFalse
-	if yes {
-		status = metav1.ConditionTrue
-	}
-	meta.SetStatusCondition(&f.next.Conditions, metav1.Condition{
+func (w conditionWriter) setCondition(kind string, status metav1.ConditionStatus, reason, text string) {
+	meta.SetStatusCondition(&w.next.Conditions, metav1.Condition{
 		Type: kind, Status: status, Reason: reason, Message: text,
-		ObservedGeneration: f.next.ObservedGeneration, LastTransitionTime: metav1.NewTime(f.in.Now.Truncate(time.Second)),
+		ObservedGeneration: w.next.ObservedGeneration, LastTransitionTime: metav1.NewTime(w.in.Now.Truncate(time.Second)),
 	})
 }
 
+// setConditions sets all conditions of the next status. pod is the owned Pod, or nil.
 func setConditions(in Input, p *Plan, pod *corev1.Pod, a Availability, next *v1alpha1.StatefulPodStatus) {
-	f := conditionWriter{in, next}
+	w := conditionWriter{in, next}
 	switch {
 	case a.Available:
-		f.setCondition(v1alpha1.ConditionAvailable, true, reasonAvailable, "")
+		w.setCondition(v1alpha1.ConditionAvailable, metav1.ConditionTrue, reasonAvailable, "")
 	case pod != nil && hasCrashingContainer(pod):
-		f.setCondition(v1alpha1.ConditionAvailable, false, reasonCrashes, a.Message)
+		w.setCondition(v1alpha1.ConditionAvailable, metav1.ConditionFalse, reasonCrashes, a.Message)
 	default:
-		f.setCondition(v1alpha1.ConditionAvailable, false, reasonUnavailable, a.Message)
+		w.setCondition(v1alpha1.ConditionAvailable, metav1.ConditionFalse, reasonUnavailable, a.Message)
 	}
-	f.setPVCsReady()
-	f.setPodLost(pod, a)
-	f.setTerminating(p, pod)
+	w.setPVCsReady()
+	w.setPodLost(pod, a)
+	w.setTerminating(p, pod)
 	if in.LastError != "" {
-		f.setCondition(v1alpha1.ConditionPodAccepted, false, reasonRefused, in.LastError)
+		w.setCondition(v1alpha1.ConditionPodAccepted, metav1.ConditionFalse, reasonRefused, in.LastError)
 	} else {
 		meta.RemoveStatusCondition(&next.Conditions, v1alpha1.ConditionPodAccepted)
 	}
 }
 
-func (f conditionWriter) setPVCsReady() {
-	if len(f.in.StatefulPod.Spec.Claims) == 0 {
+// setPVCsReady sets the condition ClaimsReady. A StatefulPod without PVCs does not get it.
+func (w conditionWriter) setPVCsReady() {
+	if len(w.in.StatefulPod.Spec.Claims) == 0 {
 		return
 	}
-	c := comparePVCs(f.in)
+	c := comparePVCs(w.in)
 	switch {
 	case len(c.toCreate) > 0, c.waitMessage != "":
-		f.setCondition(v1alpha1.ConditionClaimsReady, false, reasonPVCsWaiting, c.waitMessage)
+		w.setCondition(v1alpha1.ConditionClaimsReady, metav1.ConditionFalse, reasonPVCsWaiting, c.waitMessage)
 	case c.resizeMessage != "":
-		f.setCondition(v1alpha1.ConditionClaimsReady, false, reasonPVCsGrowing, c.resizeMessage)
+		w.setCondition(v1alpha1.ConditionClaimsReady, metav1.ConditionFalse, reasonPVCsGrowing, c.resizeMessage)
 	default:
-		f.setCondition(v1alpha1.ConditionClaimsReady, true, reasonPVCsReady, "")
+		w.setCondition(v1alpha1.ConditionClaimsReady, metav1.ConditionTrue, reasonPVCsReady, "")
 	}
 }
 
@@ -97,21 +95,21 @@ func TerminatingPVCs(spod *v1alpha1.StatefulPod) string {
 
 // setPodLost sets the condition PodLost: the Pod is terminating or gone without an approval. If restoring needs an approval, this
 // condition triggers the Operation. It is then True from when the Pod is gone until there is a new one.
-func (f conditionWriter) setPodLost(pod *corev1.Pod, a Availability) {
+func (w conditionWriter) setPodLost(pod *corev1.Pod, a Availability) {
 	// Use the next status: a grant that has just finished does not explain a missing Pod.
-	current := f.in
-	current.StatefulPod = &v1alpha1.StatefulPod{Spec: f.in.StatefulPod.Spec, Status: *f.next}
+	current := w.in
+	current.StatefulPod = &v1alpha1.StatefulPod{Spec: w.in.StatefulPod.Spec, Status: *w.next}
 	cause := describePodLoss(current, pod)
-	needsApproval := awaitsApproval(current.StatefulPod)
-	restored := a.Available || (f.in.StatefulPod.Spec.RestoreNeedsApproval && pod != nil)
-	known := meta.FindStatusCondition(f.next.Conditions, v1alpha1.ConditionPodLost)
+	needsApproval := recreationNeedsApproval(current.StatefulPod)
+	restored := a.Available || (w.in.StatefulPod.Spec.RestoreNeedsApproval && pod != nil)
+	known := meta.FindStatusCondition(w.next.Conditions, v1alpha1.ConditionPodLost)
 	switch {
 	case cause != "" && needsApproval:
-		f.setCondition(v1alpha1.ConditionPodLost, true, reasonAwaitsApproval, cause+"; it is recreated once that is approved (spec.restore of its set)")
+		w.setCondition(v1alpha1.ConditionPodLost, metav1.ConditionTrue, reasonAwaitsApproval, cause+"; it is recreated once that is approved (spec.restore of its set)")
 	case cause != "":
-		f.setCondition(v1alpha1.ConditionPodLost, true, reasonRemoved, cause)
+		w.setCondition(v1alpha1.ConditionPodLost, metav1.ConditionTrue, reasonRemoved, cause)
 	case known != nil && restored:
-		f.setCondition(v1alpha1.ConditionPodLost, false, reasonPodExists, "")
+		w.setCondition(v1alpha1.ConditionPodLost, metav1.ConditionFalse, reasonPodExists, "")
 	}
 }
 
@@ -121,7 +119,7 @@ func describePodLoss(in Input, pod *corev1.Pod) string {
 	switch {
 	case in.StatefulPod.Spec.State != v1alpha1.Running, grantRemovesPod(in.StatefulPod, uid):
 		return ""
-	case awaitsApproval(in.StatefulPod):
+	case recreationNeedsApproval(in.StatefulPod):
 		if pod == nil {
 			return "the Pod is gone" // also if no UID was recorded
 		}
@@ -157,16 +155,16 @@ func stopReasonSuffix(pod *corev1.Pod) string {
 
 // setTerminating sets the condition Terminating for a Pod that has outlived its grace period: since when, and what blocks it.
 // Until then it requeues the StatefulPod for the end of the grace period.
-func (f conditionWriter) setTerminating(p *Plan, pod *corev1.Pod) {
+func (w conditionWriter) setTerminating(p *Plan, pod *corev1.Pod) {
 	if pod == nil || pod.DeletionTimestamp == nil {
-		meta.RemoveStatusCondition(&f.next.Conditions, v1alpha1.ConditionTerminating)
+		meta.RemoveStatusCondition(&w.next.Conditions, v1alpha1.ConditionTerminating)
 		return
 	}
-	if left := pod.DeletionTimestamp.Add(statusDelay).Sub(f.in.Now); left > 0 {
-		requeueAfter(p, left)
+	if remaining := pod.DeletionTimestamp.Add(statusDelay).Sub(w.in.Now); remaining > 0 {
+		requeueAfter(p, remaining)
 		return
 	}
-	f.setCondition(v1alpha1.ConditionTerminating, true, reasonPastGracePeriod, fmt.Sprintf("the Pod should have been gone by %s, after a grace period of %s: %s",
+	w.setCondition(v1alpha1.ConditionTerminating, metav1.ConditionTrue, reasonPastGracePeriod, fmt.Sprintf("the Pod should have been gone by %s, after a grace period of %s: %s",
 		pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 MST"), gracePeriodOf(pod), describeTerminationBlocker(pod)))
 }
 
@@ -178,13 +176,13 @@ func describeTerminationBlocker(pod *corev1.Pod) string {
 			running = append(running, s.Name)
 		}
 	}
-	const proof = "the operator does not force-delete a Pod that may still run: delete the Node, or taint it " +
+	const advice = "the operator does not force-delete a Pod that may still run: delete the Node, or taint it " +
 		corev1.TaintNodeOutOfService + ", if it is gone for good"
 	switch {
 	case len(pod.Finalizers) > 0 && len(running) == 0:
 		return fmt.Sprintf("finalizers %s block its deletion; the controllers that set them have to remove them", strings.Join(pod.Finalizers, ", "))
 	case len(running) > 0:
-		return fmt.Sprintf("container %s or its preStop hook still runs, according to node %s; %s", strings.Join(running, ", "), pod.Spec.NodeName, proof)
+		return fmt.Sprintf("container %s or its preStop hook still runs, according to node %s; %s", strings.Join(running, ", "), pod.Spec.NodeName, advice)
 	}
-	return fmt.Sprintf("node %s has not confirmed that it is gone; %s", pod.Spec.NodeName, proof)
+	return fmt.Sprintf("node %s has not confirmed that it is gone; %s", pod.Spec.NodeName, advice)
 }

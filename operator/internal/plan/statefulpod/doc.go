@@ -2,4 +2,10 @@
 // the next write and the status.
 //
 // It also defines, for all planners, the evidence that a grant was acted on, and when a pod is available.
+//
+// Words of this package:
+//
+//   - To act on a grant is to make the write that it allows, such as deleting the Pod. A grant is open until the status says that it is finished.
+//   - A session, or term, is one period of one operator's leadership. Only the term that received an approval may act on it.
+//   - To abandon a grant is to annotate the Pod or the PVCs, so that a call that may still be in flight fails its precondition.
 package statefulpod

@@ -161,8 +161,8 @@ func AvailabilityOf(spod *v1alpha1.StatefulPod, pod *corev1.Pod, now time.Time) 
 	case pod.Status.ObservedGeneration != 0 && pod.Status.ObservedGeneration < pod.Generation:
 		return unavailableBecause("its node has not observed the Pod's last change yet")
 	}
-	if why, in := pendingInPlaceUpdate(spod, pod, now); why != "" {
-		return Availability{Message: why, In: in}
+	if why, readyIn := pendingInPlaceUpdate(spod, pod, now); why != "" {
+		return Availability{Message: why, In: readyIn}
 	}
 	ready := PodCondition(pod, corev1.PodReady)
 	if ready == nil || ready.Status != corev1.ConditionTrue {
@@ -172,16 +172,16 @@ func AvailabilityOf(spod *v1alpha1.StatefulPod, pod *corev1.Pod, now time.Time) 
 		return unavailableBecause(notReadyReason(pod, ready))
 	}
 	wait := time.Duration(spod.Spec.MinReadySeconds) * time.Second
-	left := ready.LastTransitionTime.Add(wait).Sub(now)
-	if wait > 0 && left > 0 {
-		return Availability{Ready: true, Message: fmt.Sprintf("its Pod is Ready, and becomes available after minReadySeconds (%s)", wait), In: left}
+	remaining := ready.LastTransitionTime.Add(wait).Sub(now)
+	if wait > 0 && remaining > 0 {
+		return Availability{Ready: true, Message: fmt.Sprintf("its Pod is Ready, and becomes available after minReadySeconds (%s)", wait), In: remaining}
 	}
 	return Availability{Available: true, Ready: true}
 }
 
 // pendingInPlaceUpdate returns which part of an open in-place update the Pod's node has not applied yet, or "" if none.
 // Until then a container keeps running its old image, and it goes down afterwards.
-func pendingInPlaceUpdate(spod *v1alpha1.StatefulPod, pod *corev1.Pod, now time.Time) (why string, in time.Duration) {
+func pendingInPlaceUpdate(spod *v1alpha1.StatefulPod, pod *corev1.Pod, now time.Time) (why string, readyIn time.Duration) {
 	g := openOwnGrant(spod)
 	updatesThisPod := g != nil && g.Stage == v1alpha1.StageUpdate && g.PodUID == string(pod.UID)
 	if !updatesThisPod || !AtApproved(spod, pod) {

@@ -30,7 +30,7 @@ func planOnlyDeletes(in Input, p *Plan) {
 	case DeletesPVCs(in.StatefulPod) && !approvalIsUsable(in):
 		// The Pod exists, but the PVC deletion still has to be abandoned. planPVCDeletion does that without a usable approval.
 		planPVCDeletion(in, p)
-	case Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && awaitsAct(in):
+	case Owned(in.StatefulPod, in.Pod) && in.Pod.DeletionTimestamp == nil && hasGrantToActOn(in):
 		actOnGrant(in, p)
 	}
 }

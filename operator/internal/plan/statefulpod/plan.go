@@ -202,8 +202,9 @@ func planNextWrite(in Input, p *Plan) {
 			p.Verb = ForcePod
 		}
 	case running && in.NodeGone && in.Reach != nil && !in.Reach.NodeLocal:
+		// The Pod is lost with its node, but its data is not, so it is recreated elsewhere.
 		p.Verb = ForcePod
-	case awaitsAct(in):
+	case hasGrantToActOn(in):
 		actOnGrant(in, p)
 	case running && Terminal(in.Pod) && EvidenceOf(in.StatefulPod, in.Pod) != Changed:
 		clearEndedPod(in, p)
@@ -273,10 +274,10 @@ func (p *Plan) waitAndRetry(text string) {
 	requeueAfter(p, waitRetry)
 }
 
-// requeueAfter moves the next reconcile forward to that delay. It ignores a delay that is not positive.
-func requeueAfter(p *Plan, in time.Duration) {
-	if in > 0 && (p.Wake == 0 || in < p.Wake) {
-		p.Wake = in
+// requeueAfter sets p.Wake to the delay, unless an earlier reconcile is planned. It ignores a delay that is not positive.
+func requeueAfter(p *Plan, delay time.Duration) {
+	if delay > 0 && (p.Wake == 0 || delay < p.Wake) {
+		p.Wake = delay
 	}
 }
 

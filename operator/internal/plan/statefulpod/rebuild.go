@@ -139,6 +139,7 @@ func (r *rebuilder) oldPVCs() (intact, terminating []*corev1.PersistentVolumeCla
 		pvc := r.oldPVC(old)
 		switch {
 		case pvc == nil:
+			// The PVC is gone.
 		case pvc.DeletionTimestamp == nil:
 			intact = append(intact, pvc)
 		default:
@@ -238,6 +239,7 @@ func (r *rebuilder) retainOldVolumes() bool {
 		volume := r.Volumes[old.Volume]
 		switch {
 		case pvc == nil || volume == nil:
+			// The PVC is gone or has no PV, so there is nothing to retain.
 		case !isBoundTo(volume, pvc):
 			// Anybody can write a PV's name into a PVC. Only the PV's own claimRef proves that it is this team's.
 			r.status.Problem = fmt.Sprintf("PV %s is not bound to PVC %s, which names it; wait for the binding, or delete the PVC yourself", volume.Name, pvc.Name)
@@ -255,14 +257,14 @@ func isBoundTo(volume *corev1.PersistentVolume, pvc *corev1.PersistentVolumeClai
 	return volume.Spec.ClaimRef != nil && volume.Spec.ClaimRef.UID == pvc.UID
 }
 
-// hasMarked reports whether this rebuild, and not an earlier one, has recorded the PV's reclaim policy. So a former leader that still
+// isMarkedByThisRebuild reports whether this rebuild, and not an earlier one, has recorded the PV's reclaim policy. So a former leader that still
 // works on an earlier rebuild cannot undo this one's Retain.
-func (r *rebuilder) hasMarked(volume *corev1.PersistentVolume) bool {
+func (r *rebuilder) isMarkedByThisRebuild(volume *corev1.PersistentVolume) bool {
 	return volume != nil && volume.Annotations[v1alpha1.AnnotationRetainedFor] == r.spec.ID
 }
 
 func (r *rebuilder) isRetained(volume *corev1.PersistentVolume) bool {
-	return r.hasMarked(volume) && volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain
+	return r.isMarkedByThisRebuild(volume) && volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain
 }
 
 // withRetainPolicy returns a copy of the PV with the policy Retain. The same write records the former policy, so no crash can lose it.
@@ -279,8 +281,8 @@ func (r *rebuilder) withRetainPolicy(volume *corev1.PersistentVolume) *corev1.Pe
 	return next
 }
 
-// withFormerPolicy returns the PV as it was before the rebuild.
-func withFormerPolicy(volume *corev1.PersistentVolume) *corev1.PersistentVolume {
+// withFormerReclaimPolicy returns the PV as it was before the rebuild.
+func withFormerReclaimPolicy(volume *corev1.PersistentVolume) *corev1.PersistentVolume {
 	next := volume.DeepCopy()
 	if former := volume.Annotations[v1alpha1.AnnotationReclaimPolicy]; former != "" {
 		next.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimPolicy(former)
@@ -290,6 +292,7 @@ func withFormerPolicy(volume *corev1.PersistentVolume) *corev1.PersistentVolume 
 	return next
 }
 
+// changeVolume plans the patch of a PV.
 func (r *rebuilder) changeVolume(from, to *corev1.PersistentVolume) {
 	r.plan.Verb = ChangeVolume
 	r.plan.From = from
@@ -298,6 +301,7 @@ func (r *rebuilder) changeVolume(from, to *corev1.PersistentVolume) {
 
 // deleteUnderGrant plans to delete the PVCs and the Pod while the approval is usable. After that it marks the grant as impossible,
 // so that the grant is revoked and the policy is asked again.
+// With no pvcs, it deletes only the Pod.
 func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 	g := openOwnGrant(r.StatefulPod)
 	if g == nil || g.Rebuild != r.spec.ID || r.StatefulPod.Status.Impossible == g.Decision {
@@ -321,25 +325,30 @@ func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 		r.plan.Verb = DeletePVCsAndPod
 		r.plan.Decision = g.Decision
 		r.plan.PVCs = pvcs
-	case !r.abandonDeletes(pvcs, g.Decision):
-		r.plan.Impossible = fmt.Sprintf("decision %s was not acted on in time; the rebuild needs a new approval", g.Decision)
+	default:
+		plannedAbandon := r.abandonDeletes(pvcs, g.Decision)
+		if !plannedAbandon {
+			r.plan.Impossible = fmt.Sprintf("decision %s was not acted on in time; the rebuild needs a new approval", g.Decision)
+		}
 	}
 }
 
-// abandonDeletes makes late deletes of the PVCs fail their precondition. It returns false if all are marked already.
+// abandonDeletes plans to annotate the PVCs with the mark, so that late deletes of them fail their precondition. It returns false, and
+// plans nothing, if all have the mark already.
 func (r *rebuilder) abandonDeletes(pvcs []*corev1.PersistentVolumeClaim, mark string) bool {
 	isMarked := func(c *corev1.PersistentVolumeClaim) bool { return c.Annotations[v1alpha1.AnnotationAbandoned] == mark }
-	left := slices.DeleteFunc(slices.Clone(pvcs), isMarked)
-	if len(left) == 0 {
+	unmarked := slices.DeleteFunc(slices.Clone(pvcs), isMarked)
+	if len(unmarked) == 0 {
 		return false
 	}
 	r.plan.Verb = AbandonPVCDeletion
 	r.plan.Decision = mark
-	r.plan.PVCs = left
+	r.plan.PVCs = unmarked
 	return true
 }
 
 // awaitNewPod records the Pod that runs on the new volumes. Only that Pod can have caught up.
+// It deletes an unscheduled Pod that waits for a PVC that is gone; see podLacksPVC.
 func (r *rebuilder) awaitNewPod() {
 	r.status.PodUID = ""
 	switch {
@@ -363,11 +372,12 @@ func (r *rebuilder) podLacksPVC() bool {
 }
 
 // releaseOldVolumes gives each old PV its reclaim policy back, unless somebody has given it to another PVC.
+// It plans one PV at a time, and then completes the rebuild.
 func (r *rebuilder) releaseOldVolumes() {
 	for _, old := range r.status.OldVolumes {
 		volume := r.Volumes[old.Volume]
-		if r.hasMarked(volume) && volume.Spec.ClaimRef != nil && string(volume.Spec.ClaimRef.UID) == old.ClaimUID {
-			r.changeVolume(volume, withFormerPolicy(volume))
+		if r.isMarkedByThisRebuild(volume) && volume.Spec.ClaimRef != nil && string(volume.Spec.ClaimRef.UID) == old.ClaimUID {
+			r.changeVolume(volume, withFormerReclaimPolicy(volume))
 			return
 		}
 	}

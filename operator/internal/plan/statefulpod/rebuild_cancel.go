@@ -21,7 +21,7 @@ func (r *rebuilder) planRollback() {
 	intact, terminating := r.oldPVCs()
 	// A late delete would otherwise hit a PVC whose PV has the policy Delete again.
 	if r.spec.Started && r.abandonDeletes(intact, r.cancelMark()) {
-		return
+		return // the annotation of the intact PVCs is planned
 	}
 	if len(intact) < len(r.status.OldVolumes) && r.giveUpIfUnrestorable() {
 		return
@@ -37,7 +37,7 @@ func (r *rebuilder) planRollback() {
 	requeueAfter(r.plan, rebuildRetry)
 	// Each step returns true if it has planned a write, or has to wait. Later steps do not run then.
 	steps := []func() bool{
-		r.reserveOldVolume, r.bindUnboundPVC, r.discardNewPVC, r.clearPod, r.awaitsBinding, r.markOldVolume, r.restorePolicy,
+		r.reserveOldVolume, r.bindUnboundPVC, r.discardNewPVC, r.clearBlockingPod, r.awaitsBinding, r.markOldVolume, r.restoreReclaimPolicy,
 	}
 	for _, step := range steps {
 		if step() {
@@ -75,7 +75,7 @@ func (r *rebuilder) giveUpIfUnrestorable() bool {
 			continue
 		case volume == nil || volume.DeletionTimestamp != nil:
 			r.giveUp("PV %s of PVC %s was deleted, so the old volumes are not bound again", old.Volume, old.Claim)
-		case !r.hasMarked(volume) || !r.isReservedFor(volume, old.Claim):
+		case !r.isMarkedByThisRebuild(volume) || !r.isReservedFor(volume, old.Claim):
 			r.giveUp("somebody has changed PV %s of PVC %s, so the old volumes are not bound again", old.Volume, old.Claim)
 		case !hasModes(volume, r.templateOf(old.Claim)):
 			r.giveUp("PV %s lacks the access mode or volume mode of the template, so it stays with Retain; bind it to PVC %s yourself", old.Volume, old.Claim)
@@ -93,6 +93,7 @@ func (r *rebuilder) isReservedFor(volume *corev1.PersistentVolume, pvc string) b
 	return ref != nil && ref.Namespace == r.StatefulPod.Namespace && ref.Name == pvc
 }
 
+// templateOf returns the spec of the volumeClaimTemplate for one of the StatefulPod's PVCs.
 func (r *rebuilder) templateOf(pvc string) *corev1.PersistentVolumeClaimSpec {
 	at := slices.Index(PVCNames(r.StatefulPod), pvc)
 	return &r.StatefulPod.Spec.Claims[at].Spec
@@ -119,7 +120,7 @@ func (r *rebuilder) reserveOldVolume() bool {
 		next := r.withRetainPolicy(volume)
 		next.Spec.ClaimRef.UID = ""
 		next.Spec.ClaimRef.ResourceVersion = ""
-		// Kubernetes skips even a reserved PV that is smaller than the PVC. restorePolicy writes the true size back.
+		// Kubernetes skips even a reserved PV that is smaller than the PVC. restoreReclaimPolicy writes the true size back.
 		if wanted := r.templateOf(old.Claim).Resources.Requests.Storage(); wanted.Cmp(*volume.Spec.Capacity.Storage()) > 0 {
 			next.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: *wanted}
 		}
@@ -169,8 +170,8 @@ func (r *rebuilder) discardNewPVC() bool {
 	return false
 }
 
-// clearPod deletes a Pod that blocks the deletion of a PVC, or waits for a PVC that is gone.
-func (r *rebuilder) clearPod() bool {
+// clearBlockingPod deletes a Pod that blocks the deletion of a PVC, or waits for a PVC that is gone.
+func (r *rebuilder) clearBlockingPod() bool {
 	var terminating []*corev1.PersistentVolumeClaim
 	for _, old := range r.status.OldVolumes {
 		if pvc := r.pvcNamed(old.Claim); pvc != nil && pvc.DeletionTimestamp != nil {
@@ -184,6 +185,7 @@ func (r *rebuilder) clearPod() bool {
 	return true
 }
 
+// awaitsBinding reports whether an old PV is not bound to its PVC again yet.
 func (r *rebuilder) awaitsBinding() bool {
 	return slices.ContainsFunc(r.volumesToRestore(), func(old v1alpha1.OldVolume) bool { return !r.isRestored(old) })
 }
@@ -206,15 +208,15 @@ func (r *rebuilder) markOldVolume() bool {
 	return false
 }
 
-// restorePolicy gives an old PV its former reclaim policy and size, once it is bound again.
-func (r *rebuilder) restorePolicy() bool {
+// restoreReclaimPolicy gives an old PV its former reclaim policy and size, once it is bound again.
+func (r *rebuilder) restoreReclaimPolicy() bool {
 	for _, old := range r.status.OldVolumes {
 		pvc := r.pvcNamed(old.Claim)
 		volume := r.Volumes[old.Volume]
-		if !r.hasMarked(volume) || pvc == nil || !isBoundTo(volume, pvc) {
+		if !r.isMarkedByThisRebuild(volume) || pvc == nil || !isBoundTo(volume, pvc) {
 			continue
 		}
-		next := withFormerPolicy(volume)
+		next := withFormerReclaimPolicy(volume)
 		if r.oldPVC(old) == nil && r.templateOf(old.Claim).Resources.Requests.Storage().Cmp(old.Capacity) > 0 {
 			next.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: old.Capacity}
 		}

@@ -12,8 +12,8 @@ import (
 	"assent.dev/assent/operator/internal/model/inplace"
 )
 
-// awaitsAct reports whether an open grant disrupts exactly this Pod, and has not been acted on yet.
-func awaitsAct(in Input) bool {
+// hasGrantToActOn reports whether an open grant disrupts exactly this Pod, and has not been acted on yet.
+func hasGrantToActOn(in Input) bool {
 	g := openOwnGrant(in.StatefulPod)
 	return GrantDisruptsPod(g) && g.PodUID == string(in.Pod.UID) && EvidenceOf(in.StatefulPod, in.Pod) == NotActed
 }
@@ -27,9 +27,9 @@ func actOnGrant(in Input, p *Plan) {
 		}
 	case v1alpha1.StageUpdate:
 		planInPlaceUpdate(in, p)
-	default:
+	default: // the stage remove
 		if in.StatefulPod.Spec.Grant.Rebuild != "" {
-			onlyAbandon(in, p)
+			planAbandonOnly(in, p)
 			return
 		}
 		approved := planIfApproved(in, p, DeletePod)
@@ -44,8 +44,8 @@ func actOnGrant(in Input, p *Plan) {
 	}
 }
 
-// onlyAbandon handles the grant of a rebuild: it may plan Abandon, but never DeletePod. Only planRebuild deletes that Pod.
-func onlyAbandon(in Input, p *Plan) {
+// planAbandonOnly handles the grant of a rebuild: it may plan Abandon, but never DeletePod. Only planRebuild deletes that Pod.
+func planAbandonOnly(in Input, p *Plan) {
 	if planIfApproved(in, p, DeletePod) {
 		p.Verb = Nothing
 		p.Decision = ""
@@ -58,9 +58,12 @@ func podIsRecreated(spod *v1alpha1.StatefulPod) bool {
 	return t == v1alpha1.Deployment || t == v1alpha1.Disrupt
 }
 
-// planIfApproved plans the verb and returns true if the grant's approval is still usable. Otherwise an earlier call may still be
-// in flight, so it plans Abandon, which makes that call fail before the grant is revoked. The exception is this term's own call
-// to take a Pod out of service, which is simply undone if it arrives late. Another term's call may be of any age, so it is always abandoned.
+// planIfApproved plans the verb and returns true if the grant's approval is still usable, the pod has not recovered, and its eviction
+// was not refused. Otherwise it returns false.
+//
+// If an earlier call may still be in flight then, it plans Abandon, which makes that call fail before the grant is revoked. The exception is
+// this term's own call to take a Pod out of service, which is simply undone if it arrives late. Another term's call may be of any age, so
+// it is always abandoned.
 func planIfApproved(in Input, p *Plan, verb Verb) bool {
 	g := in.StatefulPod.Spec.Grant
 	if in.Pod.Annotations[v1alpha1.AnnotationAbandoned] == g.Decision {
@@ -115,30 +118,30 @@ func planInPlaceUpdate(in Input, p *Plan) {
 		p.giveUp(fmt.Sprintf("Revision %s or %s does not exist", in.Pod.Labels[v1alpha1.LabelRevision], in.StatefulPod.Spec.Revision))
 		return
 	}
-	s, err := inplace.Next(inplace.Change{
+	step, err := inplace.Next(inplace.Change{
 		Pod: in.Pod, From: in.From.Spec.Template, To: in.Revision.Spec.Template, Admitted: in.Admitted, Decision: g.Decision, Now: in.Now,
 	})
 	if err != nil {
 		p.giveUp(err.Error())
 		return
 	}
-	switch s.Kind {
+	switch step.Kind {
 	case inplace.Wait:
-		p.Wait = s.Why
-		requeueAfter(p, s.In)
+		p.Wait = step.Why
+		requeueAfter(p, step.In)
 	case inplace.Refuse:
-		p.giveUp(s.Why)
+		p.giveUp(step.Why)
 	case inplace.Resize:
 		p.Verb = ResizePod
-		p.Pod = s.Pod
+		p.Pod = step.Pod
 	case inplace.Finish:
-		setLabels(in.StatefulPod, s.Pod)
-		replaceParameters(in.StatefulPod, s.Pod)
+		setLabels(in.StatefulPod, step.Pod)
+		replaceParameters(in.StatefulPod, step.Pod)
 		p.Verb = UpdatePod
-		p.Pod = s.Pod
+		p.Pod = step.Pod
 	default:
 		p.Verb = UpdatePod
-		p.Pod = s.Pod
+		p.Pod = step.Pod
 	}
 }
 

@@ -19,17 +19,17 @@ func isAdoptable(in Input) bool {
 		return false
 	}
 	index, incarnation, ok := v1alpha1.IdentityOf(pod.Labels)
-	same := ok && index == s.Spec.Index && incarnation == s.Spec.Incarnation && pod.Labels[v1alpha1.LabelSet] == s.Spec.Set
+	matches := ok && index == s.Spec.Index && incarnation == s.Spec.Incarnation && pod.Labels[v1alpha1.LabelSet] == s.Spec.Set
 	for _, pvc := range PVCNames(s) {
-		same = same && usesPVC(pod, pvc)
+		matches = matches && usesPVC(pod, pvc)
 	}
-	return same && AtApproved(s, pod) && hasHostnameOf(s, pod)
+	return matches && AtApproved(s, pod) && hasHostnameOf(s, pod)
 }
 
 // planAdoption plans to adopt the Pod. Adoption starts no Pod, so spec.restore does not apply. An add stage still needs its
 // approval: a StatefulPod whose grant is not acted on may be deleted, and its Pod would be deleted with it.
 func planAdoption(in Input, p *Plan) {
-	if awaitsApproval(in.StatefulPod) || authorizeCreation(in, p) {
+	if recreationNeedsApproval(in.StatefulPod) || authorizeCreation(in, p) {
 		p.Verb = AdoptPod
 		p.Pod = withOwnerReference(in)
 	}

@@ -17,7 +17,7 @@ func authorizeCreation(in Input, p *Plan) bool {
 	g := openOwnGrant(in.StatefulPod)
 	isFirstPod := g != nil && g.Stage == v1alpha1.StageAdd && !firstPodWasCreated(in)
 	lacksApproval := isFirstPod && !approvalIsUsable(in)
-	if lacksApproval || awaitsApproval(in.StatefulPod) {
+	if lacksApproval || recreationNeedsApproval(in.StatefulPod) {
 		p.CreatePVCs = nil
 		p.Wait = ""
 		return false
@@ -60,9 +60,9 @@ func firstPodWasCreated(in Input) bool {
 	return in.StatefulPod.Status.Acted == g.Decision || createdInThisTerm
 }
 
-// awaitsApproval reports whether recreating a missing Pod needs a new grant. A Pod that was deleted under an open grant
+// recreationNeedsApproval reports whether recreating a missing Pod needs a new grant. A Pod that was deleted under an open grant
 // is recreated under the same grant.
-func awaitsApproval(spod *v1alpha1.StatefulPod) bool {
+func recreationNeedsApproval(spod *v1alpha1.StatefulPod) bool {
 	return spod.Spec.RestoreNeedsApproval && openOwnGrant(spod) == nil
 }
 

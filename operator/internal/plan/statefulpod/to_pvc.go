@@ -46,14 +46,14 @@ func PVCNames(spod *v1alpha1.StatefulPod) []string {
 // OwnedByEarlierSet reports whether a LiStatefulSet other than this one owns the PVC: a deleted predecessor. The garbage collector
 // will delete that PVC, however long it takes. Until then nothing else shows that.
 func OwnedByEarlierSet(pvc *corev1.PersistentVolumeClaim, set types.UID) bool {
-	left := false
+	ownedByOtherSet := false
 	for _, o := range pvc.OwnerReferences {
 		if o.UID == set {
 			return false
 		}
-		left = left || o.Kind == "LiStatefulSet"
+		ownedByOtherSet = ownedByOtherSet || o.Kind == "LiStatefulSet"
 	}
-	return left
+	return ownedByOtherSet
 }
 
 // describePVCDeletion returns a message if the PVC is being deleted or will be garbage-collected, and "" otherwise.
@@ -105,23 +105,23 @@ func comparePVCs(in Input) pvcState {
 	for i := range in.StatefulPod.Spec.Claims {
 		t := &in.StatefulPod.Spec.Claims[i]
 		name := pvcName(in.StatefulPod, t.Name)
-		old := byName[name]
+		existing := byName[name]
 		switch {
-		case old == nil:
+		case existing == nil:
 			c.toCreate = append(c.toCreate, newPVC(in.StatefulPod, t, name))
-		case podOfOtherSet(in.StatefulPod, old) != "":
+		case podOfOtherSet(in.StatefulPod, existing) != "":
 			waits = append(waits, fmt.Sprintf("PVC %s belongs to pod %s of another set, which has the same PVC names; recreate this set under another name",
-				name, podOfOtherSet(in.StatefulPod, old)))
-		case describePVCDeletion(in.StatefulPod, old) != "":
-			deleted = append(deleted, describePVCDeletion(in.StatefulPod, old))
-		case in.Pod == nil && !in.StatefulPod.Spec.Guarded && garbageCollectingOwner(old) != "":
+				name, podOfOtherSet(in.StatefulPod, existing)))
+		case describePVCDeletion(in.StatefulPod, existing) != "":
+			deleted = append(deleted, describePVCDeletion(in.StatefulPod, existing))
+		case in.Pod == nil && !in.StatefulPod.Spec.Guarded && garbageCollectingOwner(existing) != "":
 			waits = append(waits, fmt.Sprintf("Kubernetes deletes PVC %s with %s, which owns it; to keep the data, remove that owner from the PVC "+
-				"(kubectl assent take-over moves a StatefulSet safely)", name, garbageCollectingOwner(old)))
+				"(kubectl assent take-over moves a StatefulSet safely)", name, garbageCollectingOwner(existing)))
 		default:
-			if old.Annotations[v1alpha1.AnnotationFilling] != "" {
-				c.filling = append(c.filling, old)
+			if existing.Annotations[v1alpha1.AnnotationFilling] != "" {
+				c.filling = append(c.filling, existing)
 			}
-			next, why := planPVCResize(old, t)
+			next, why := planPVCResize(existing, t)
 			if next != nil && !in.Now.Before(in.Growth.Until) {
 				c.toResize = append(c.toResize, next)
 			}

@@ -21,6 +21,7 @@ func planPVCDeletion(in Input, p *Plan) {
 	approvedInThisTerm := g.Session == in.Session && in.Approval != nil
 	switch {
 	case len(undeleted) == 0:
+		// All PVCs are gone or terminating.
 	case in.Retained:
 		p.Wait = "the PVCs stay, because the set retains them after a scale-in (spec.retention.whenScaled)"
 	case approvedInThisTerm && approvalIsUsable(in):

@@ -19,20 +19,20 @@ const (
 // clearEndedPod plans to delete a Failed or Succeeded Pod, so that it is recreated. The first Pod in a row is deleted at once. For each further
 // one the pause doubles, because a node may reject every Pod immediately. During the pause the Pod stays, so that users can inspect it.
 func clearEndedPod(in Input, p *Plan) {
-	before := endedBefore(in)
-	next := in.Pod.CreationTimestamp.Add(pauseAfter(before))
-	left := next.Sub(in.Now)
-	if before == 0 || left <= 0 {
+	endedCount := countEndedBefore(in)
+	next := in.Pod.CreationTimestamp.Add(pauseAfter(endedCount))
+	remaining := next.Sub(in.Now)
+	if endedCount == 0 || remaining <= 0 {
 		p.Verb = ClearPod
 		return
 	}
 	p.Wait = fmt.Sprintf("%d Pods in a row have ended, the next one is created at %s: %s",
-		before+1, next.UTC().Format("15:04:05 MST"), DescribePodEnd(in.Pod))
-	requeueAfter(p, left)
+		endedCount+1, next.UTC().Format("15:04:05 MST"), DescribePodEnd(in.Pod))
+	requeueAfter(p, remaining)
 }
 
-// endedBefore returns how many Pods in a row ended before this one. A new grant resets the count.
-func endedBefore(in Input) int32 {
+// countEndedBefore returns how many Pods in a row ended before this one. A new grant resets the count, and so does a Pod that has lasted for longestPause.
+func countEndedBefore(in Input) int32 {
 	last := in.StatefulPod.Status.Ended
 	g := openOwnGrant(in.StatefulPod)
 	switch {
@@ -46,6 +46,7 @@ func endedBefore(in Input) int32 {
 	return last.Times
 }
 
+// pauseAfter returns the back-off after that many Pods in a row have ended.
 func pauseAfter(ended int32) time.Duration {
 	return min(firstPause<<min(max(0, ended-1), 10), longestPause)
 }
@@ -58,14 +59,15 @@ func setEnded(in Input, p *Plan, a Availability, next *v1alpha1.StatefulPodStatu
 	pod := ownPod(in)
 	switch {
 	case pod == nil:
+		// The count stays as it is until there is a Pod again.
 	case Terminal(pod) && in.StatefulPod.Spec.State == v1alpha1.Running:
-		next.Ended = &v1alpha1.EndedPods{Times: endedBefore(in) + 1, LastUID: string(pod.UID), Reason: DescribePodEnd(pod)}
+		next.Ended = &v1alpha1.EndedPods{Times: countEndedBefore(in) + 1, LastUID: string(pod.UID), Reason: DescribePodEnd(pod)}
 	case next.Ended != nil && a.Available:
-		left := pod.CreationTimestamp.Add(longestPause).Sub(in.Now)
-		if left <= 0 {
+		remaining := pod.CreationTimestamp.Add(longestPause).Sub(in.Now)
+		if remaining <= 0 {
 			next.Ended = nil
 		}
-		requeueAfter(p, left)
+		requeueAfter(p, remaining)
 	}
 }
 

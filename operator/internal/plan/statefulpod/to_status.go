@@ -76,14 +76,15 @@ func toStatus(in Input, p *Plan) {
 	if reflect.DeepEqual(old, next) {
 		return
 	}
-	if left := statusWriteDelay(in, p, pod, old, next); left > 0 {
-		requeueAfter(p, left)
+	if delay := statusWriteDelay(in, p, pod, old, next); delay > 0 {
+		requeueAfter(p, delay)
 		return
 	}
 	p.WriteStatus = true
 	p.Interim = pod != nil && isRoutineProgress(in, p, old, next) && !hasProblemCondition(old) && !hasProblemCondition(next)
 }
 
+// ownPod returns the Pod if it belongs to the StatefulPod, and otherwise nil.
 func ownPod(in Input) *corev1.Pod {
 	if Owned(in.StatefulPod, in.Pod) {
 		return in.Pod
@@ -102,9 +103,9 @@ func setGrantProgress(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.
 		return
 	}
 	if g.Stage == v1alpha1.StageRelease {
-		exist, left := pvcsToDelete(in)
+		exist, undeleted := pvcsToDelete(in)
 		keepsPVCs := in.Retained && len(exist) > 0
-		if in.Pod != nil || len(left) > 0 || keepsPVCs {
+		if in.Pod != nil || len(undeleted) > 0 || keepsPVCs {
 			return
 		}
 		next.Acted = g.Decision
@@ -167,8 +168,9 @@ func hasProblemCondition(s v1alpha1.StatefulPodStatus) bool {
 	})
 }
 
-// statusWriteDelay returns how much longer the status write can wait. It is positive only while an approved step makes routine
-// progress, and has taken less than statusDelay.
+// statusWriteDelay returns how much longer the status write can wait. It is positive only while an approved step makes routine progress.
+// It counts statusDelay, or drainStatusDelay, from when the Pod began to stop or to start. If no such time is known yet, it returns the whole
+// statusDelay.
 func statusWriteDelay(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.StatefulPodStatus) time.Duration {
 	if !isRoutineProgress(in, p, old, next) {
 		return 0

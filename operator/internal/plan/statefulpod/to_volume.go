@@ -53,14 +53,14 @@ type Reach struct {
 // NodeBound then means that none fits.
 func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	r := Reach{NodeBound: !otherNodeCanUse(volumes, node, nodes)}
-	unread := false
-	own := 0
+	hasUnreadable := false
+	fromTemplates := 0
 	for _, v := range volumes {
 		if v.Volume == nil {
-			unread = true
+			hasUnreadable = true
 		}
 		if !v.Other {
-			own++
+			fromTemplates++
 		}
 		isLocal := IsLocalTo(v.Volume, node) && !otherNodeCanUse([]Volume{v}, node, nodes)
 		switch {
@@ -70,14 +70,14 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 			r.Local = append(r.Local, v.PVC)
 		}
 	}
-	otherLocal := len(r.OtherLocal) > 0
-	r.NodeLocal = len(r.Local) > 0 && len(r.Local) == own && !otherLocal
+	hasOtherLocal := len(r.OtherLocal) > 0
+	r.NodeLocal = len(r.Local) > 0 && len(r.Local) == fromTemplates && !hasOtherLocal
 	switch {
 	case node == "":
-		r.NodeBound = r.NodeBound && !unread && len(nodes) > 0
+		r.NodeBound = r.NodeBound && !hasUnreadable && len(nodes) > 0
 	case !containsNode(nodes, node):
 		// The node is gone, or none may be read. A disk that is not lost with its node then waits for any node that can use it.
-		r.NodeBound = r.NodeBound && (unread || otherLocal || len(r.Local) > 0)
+		r.NodeBound = r.NodeBound && (hasUnreadable || hasOtherLocal || len(r.Local) > 0)
 	}
 	return r
 }
@@ -167,8 +167,8 @@ func hostOf(term *corev1.NodeSelectorTerm, node string) string {
 		if r.Operator != corev1.NodeSelectorOpIn || len(r.Values) != 1 {
 			continue
 		}
-		named := r.Values[0] == node && r.Key != corev1.LabelTopologyZone && r.Key != corev1.LabelTopologyRegion
-		if named || r.Key == corev1.LabelHostname {
+		namesNode := r.Values[0] == node && r.Key != corev1.LabelTopologyZone && r.Key != corev1.LabelTopologyRegion
+		if namesNode || r.Key == corev1.LabelHostname {
 			return r.Values[0]
 		}
 	}
