@@ -78,7 +78,7 @@ func playHistory(labeled, plain *tenant, seed uint64) {
 	}
 	h.episode(func() { h.scaleTo(mostPods) }) // the way out of a denied scale-in
 	// For some minutes the status tells of a pod that has failed twice.
-	labeled.awaits(fmt.Sprintf(`set db %d (Stable|Restoring db-\d: serves again)`, mostPods))
+	labeled.awaits(fmt.Sprintf(`set db %d (Stable|Restoring db-\d: is available again)`, mostPods))
 }
 
 func pick[T any](h *history, choices ...T) T { return choices[h.IntN(len(choices))] }
