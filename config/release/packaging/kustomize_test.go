@@ -41,6 +41,7 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	c.must("kubectl delete lss --all; kubectl wait namespace assent-system --for=delete --timeout=3m; kubectl apply --server-side -k config/all")
 	c.must(switchOffPage(t, "Remove the CRDs"))
 	require.Empty(t, c.must("kubectl get crd,validatingadmissionpolicies,validatingadmissionpolicybindings -o name"))
+	require.Equal(t, "Active", c.must("kubectl get namespace assent-system -o jsonpath={.status.phase}"))
 }
 
 func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
