@@ -53,10 +53,12 @@ spec:
                 - Record
                 type: string
               cause:
-                description: 'Cause is the one that Preview supposes. Default: none.'
+                description: 'Cause is the cause of the step that Preview evaluates.
+                  Default: none.'
                 type: string
               operation:
-                description: Operation is the one whose decision Explain is about.
+                description: Operation names the Operation whose decision Explain
+                  explains.
                 type: string
               pods:
                 description: Pods are at most 100 for Preview, and one for Explain.
@@ -65,12 +67,12 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               set:
-                description: Set names a LiStatefulSet or a guarded StatefulSet. Its
-                  application, policy and ACM count.
+                description: Set names a LiStatefulSet or a guarded StatefulSet. The
+                  request uses its application, policy and ACM.
                 type: string
               stage:
-                description: 'Stage is the one that Preview supposes. Default: the
-                  type''s first.'
+                description: 'Stage is the stage that Preview evaluates. Default:
+                  the type''s first stage.'
                 enum:
                 - add
                 - drain
@@ -79,7 +81,7 @@ spec:
                 - release
                 type: string
               type:
-                description: Type is the step that Preview supposes.
+                description: Type is the type of the step that Preview evaluates.
                 enum:
                 - scale-out
                 - scale-in
@@ -88,8 +90,8 @@ spec:
                 - swap
                 type: string
               updates:
-                description: Updates say what a deployment that Preview supposes would
-                  bring.
+                description: Updates are the changes of revision that Preview assumes
+                  for a deployment.
                 items:
                   description: InspectionUpdate is the same change of revision for
                     several pods.
@@ -97,25 +99,27 @@ spec:
                     imagesFrom:
                       additionalProperties:
                         type: string
-                      description: ImagesFrom are by container.
+                      description: ImagesFrom are the current images, by container
+                        name.
                       type: object
                     imagesTo:
                       additionalProperties:
                         type: string
-                      description: ImagesTo are by container.
+                      description: ImagesTo are the new images, by container name.
                       type: object
                     pods:
-                      description: Pods are among those of the request.
+                      description: Pods are the pods of the request that get this
+                        update.
                       items:
                         type: string
                       type: array
                       x-kubernetes-list-type: atomic
                     revisionFrom:
-                      description: RevisionFrom is the one that the pods have.
+                      description: RevisionFrom is the pods' current revision.
                       type: string
                     revisionTo:
-                      description: RevisionTo is absent while the revision has no
-                        name.
+                      description: RevisionTo is the new revision. It is absent while
+                        that has no name.
                       type: string
                     rollback:
                       description: Rollback says that the pods go back to an earlier

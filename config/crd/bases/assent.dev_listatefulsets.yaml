@@ -88,8 +88,8 @@ spec:
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
               applicationMaxUnavailable:
-                description: 'ApplicationMaxUnavailable is the same cap over all sets
-                  of the application. Default: the largest of its sets''.'
+                description: 'ApplicationMaxUnavailable is the hard cap over all sets
+                  of the application. Default: the largest maxUnavailable of its sets.'
                 format: int32
                 maximum: 2147483647
                 minimum: 1
@@ -237,7 +237,7 @@ spec:
                   pdb:
                     description: |-
                       PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
-                      DenyAll allows none, so node autoscalers do not even ask. None creates no PDB.
+                      DenyAll allows none, so node autoscalers request no eviction. None creates no PDB.
                     enum:
                     - Managed
                     - DenyAll
@@ -245,7 +245,7 @@ spec:
                     type: string
                   unanswered:
                     description: |-
-                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse needs config/guards, and is the
+                      Unanswered says what happens to an eviction while the operator does not answer. Refuse needs config/guards, and is the
                       default unless the installation sets another.
                       PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
                     enum:
@@ -265,8 +265,8 @@ spec:
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                     type: string
                   confirmReplicas:
-                    description: ConfirmReplicas repeats such a workload's annotation
-                      assent.dev/confirm-replicas for the admission policy.
+                    description: ConfirmReplicas is a copy of the workload's annotation
+                      assent.dev/confirm-replicas, for the admission policy.
                     type: string
                   currentRevision:
                     description: CurrentRevision is the one at which a deleted pod
@@ -277,7 +277,8 @@ spec:
                     format: int64
                     type: integer
                   hold:
-                    description: Hold is how the API server recognizes the pods.
+                    description: Hold says how the admission policies recognize the
+                      guarded pods.
                     enum:
                     - by-owner
                     - by-pod
@@ -301,16 +302,16 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   indices:
-                    description: Indices that the workload wants, as ranges such as
-                      "0-2".
+                    description: Indices are the workload's desired indices, as ranges
+                      such as "0-2".
                     type: string
                   kind:
                     description: Kind of the workload. Policy stands for pods that
                       a Policy selects.
                     type: string
                   onDelete:
-                    description: 'OnDelete: a pod is updated only when somebody wants
-                      it deleted or evicted.'
+                    description: OnDelete is true if a pod is updated only when its
+                      deletion or eviction is requested.
                     type: boolean
                   owners:
                     description: Owners are those of the workload, or of the selected
@@ -364,8 +365,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   partition:
-                    description: Partition is the lowest index for which revision
-                      holds.
+                    description: Partition is the lowest index to which revision applies.
                     format: int32
                     maximum: 2147483647
                     minimum: -2147483648
@@ -377,12 +377,13 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   policyFound:
-                    description: 'PolicyFound: an ACM has had spec.policy. From then
-                      on a missing policy holds the pods, and no longer ends the guard.'
+                    description: PolicyFound is true once an ACM has found spec.policy.
+                      From then on a missing policy blocks the pods' steps, and no
+                      longer ends the guard.
                     type: boolean
                   problem:
-                    description: Problem says what the workload asks for and does
-                      not get.
+                    description: Problem describes a setting of the workload that
+                      the guard cannot apply.
                     type: string
                   refused:
                     description: Refused is the API server's answer while it refuses
@@ -393,8 +394,8 @@ spec:
                     minLength: 1
                     type: string
                   selector:
-                    description: Selector finds the pods from their creation on, before
-                      they have our labels.
+                    description: Selector matches the pods from their creation on,
+                      before they have Assent's labels.
                     properties:
                       matchExpressions:
                         description: matchExpressions is a list of label selector
@@ -450,12 +451,13 @@ spec:
                       the workload.
                     type: string
                   topDown:
-                    description: 'TopDown: the partition follows the rollout, since
-                      the workload''s controller can update only its highest old pod.'
+                    description: TopDown is true if the partition follows the rollout,
+                      because the workload's controller can update only its highest
+                      old pod.
                     type: boolean
                   veto:
-                    description: 'Veto is why drains wait before the policy is asked:
-                      an owner is busy, or tells no size.'
+                    description: 'Veto is why drains wait before the policy is evaluated:
+                      an owner is busy, or does not report its size.'
                     properties:
                       author:
                         description: Author is Operator, ACM or Policy. A policy may
@@ -558,7 +560,8 @@ spec:
                 type: string
               progressDeadlineSeconds:
                 description: ProgressDeadlineSeconds is how long a pod may take to
-                  become available before a condition says so. Default 600.
+                  become available before the condition Stalled reports it. Default
+                  600.
                 format: int32
                 maximum: 2147483647
                 minimum: 1
@@ -608,8 +611,8 @@ spec:
                 - id
                 type: object
               restore:
-                description: 'Restore: Auto recreates a missing pod at once, RequireApproval
-                  asks first. Default Auto.'
+                description: Restore says how a lost pod comes back. Auto (default)
+                  recreates it at once. RequireApproval waits for the policy's approval.
                 enum:
                 - Auto
                 - RequireApproval
@@ -702,7 +705,7 @@ spec:
                     type: integer
                   order:
                     description: |-
-                      Order says whether the replacement starts before the old pod leaves. It follows from spec.identity: AddFirst for Incarnation,
+                      Order reports whether the replacement starts before the old pod leaves. It follows from spec.identity: AddFirst for Incarnation,
                       RemoveFirst for Index.
                     enum:
                     - AddFirst
@@ -791,9 +794,9 @@ spec:
                       pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                       type: string
                     smaller:
-                      description: |-
-                        Smaller allows lowering the storage request. PVCs that are larger keep their size. Those that were still to be expanded need not
-                        be.
+                      description: Smaller allows lowering the storage request. PVCs
+                        that are larger keep their size, and a pending expansion is
+                        no longer required.
                       type: boolean
                     spec:
                       description: Spec of the PVC. A field directly under spec that
@@ -1068,9 +1071,9 @@ spec:
                 create a new LiStatefulSet instead'
               rule: '(has(self.identity) ? self.identity : ''Incarnation'') == (has(oldSelf.identity)
                 ? oldSelf.identity : ''Incarnation'')'
-            - message: 'spec.volumeClaimTemplates: none can be added or taken away,
-                since pods that run have their volumes; keep the old templates, and
-                create a new LiStatefulSet for other volumes'
+            - message: 'spec.volumeClaimTemplates: templates cannot be added or removed,
+                since running pods cannot change their volumes; keep the old templates,
+                and create a new LiStatefulSet for other volumes'
               rule: '(has(self.volumeClaimTemplates) ? self.volumeClaimTemplates.size()
                 : 0) == (has(oldSelf.volumeClaimTemplates) ? oldSelf.volumeClaimTemplates.size()
                 : 0) && (!has(self.volumeClaimTemplates) || self.volumeClaimTemplates.all(n,
@@ -1107,7 +1110,7 @@ spec:
                     need, and is removed once the undo has succeeded.
                   properties:
                     acm:
-                      description: ACM makes the calls.
+                      description: ACM names the ACM that makes the calls.
                       type: string
                     answer:
                       description: Answer is the request and the beginning of its
@@ -1117,14 +1120,14 @@ spec:
                       description: Application of the step.
                       type: string
                     calledAt:
-                      description: CalledAt is since when the call succeeds.
+                      description: CalledAt is the time since which the call has succeeded.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     digest:
-                      description: Digest is of the action's call and undo. The ACM
-                        makes no call of another version. It is empty for the ACM's
-                        own actions.
+                      description: Digest is a hash of the action's call and undo.
+                        The ACM makes no call if the action has changed since. It
+                        is empty for the ACM's built-in actions.
                       type: string
                     failure:
                       description: Failure is why the last try failed.
@@ -1136,14 +1139,14 @@ spec:
                       minimum: -2147483648
                       type: integer
                     need:
-                      description: Need is as the rule gave it.
+                      description: Need is the need as the rule returned it.
                       properties:
                         action:
                           description: Action that is needed, such as leader.transfer.
                           type: string
                         byACM:
-                          description: 'ByACM: the ACM has an action of its own for
-                            it. A Policy''s action comes first.'
+                          description: ByACM is true if the ACM has a built-in action
+                            for this need. An action of the Policy takes precedence.
                           type: boolean
                         parameters:
                           description: Parameters of the action, as the rule gave
@@ -1155,7 +1158,8 @@ spec:
                             a pod.
                           type: string
                         undo:
-                          description: 'Undo: that action is undone after the step.'
+                          description: Undo is true if the built-in action is undone
+                            after the step.
                           type: boolean
                       required:
                       - action
@@ -1170,13 +1174,13 @@ spec:
                       description: Set of the step.
                       type: string
                     since:
-                      description: Since is when the rule first gave it.
+                      description: Since is when the rule first returned the need.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     undo:
-                      description: Undo is a copy, which an edit of the Policy does
-                        not change.
+                      description: Undo is a copy of the action's undo. A later edit
+                        of the Policy does not change it.
                       properties:
                         accept:
                           description: Accept lists the HTTP statuses that count as
@@ -1242,7 +1246,7 @@ spec:
                           type: string
                       type: object
                     undoWhen:
-                      description: UndoWhen is a copy too.
+                      description: UndoWhen is a copy of the action's undoWhen.
                       type: string
                     undoingSince:
                       description: UndoingSince is when the undo became due.
@@ -1314,8 +1318,8 @@ spec:
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               cause:
-                description: Cause is what holds the set up, with the ways out. It
-                  is absent at rest, and while steps follow one another as usual.
+                description: Cause is what blocks the set, with commands that resolve
+                  it. It is absent while the set is idle, or its steps progress normally.
                 properties:
                   byPolicy:
                     description: ByPolicy is true when a rule gave the code.
@@ -1331,7 +1335,7 @@ spec:
                     description: Message says what is wrong.
                     type: string
                   set:
-                    description: Set is the set that the cause strikes first. It may
+                    description: Set is the set that the cause affects first. It may
                       be another set of the application.
                     type: string
                   since:
@@ -1344,8 +1348,8 @@ spec:
                       by itself.
                     type: boolean
                   subject:
-                    description: 'Subject is where the cause lies: pod/db-1, node/n1
-                      or set/db.'
+                    description: 'Subject is the object that has the problem: pod/db-1,
+                      node/n1 or set/db.'
                     type: string
                   waysOut:
                     description: WaysOut are commands that end the wait. Repairs come
@@ -1445,8 +1449,8 @@ spec:
                 type: string
               dataAtRisk:
                 description: |-
-                  DataAtRisk are the application's pods whose members last reported a failing disk, or no persistence. They are not drained
-                  unseen. It is set only with the ACM's --drain-unseen-after.
+                  DataAtRisk are the application's pods whose members last reported a failing disk, or no persistence. The ACM's
+                  --drain-unseen-after does not apply to them. The field is set only with that flag.
                 items:
                   type: string
                 maxItems: 256
@@ -1489,8 +1493,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   force:
-                    description: Force names the one Operation whose waiting instances
-                      are granted without asking.
+                    description: Force names the one Operation whose waiting steps
+                      are granted without the policy's approval.
                     type: string
                   indices:
                     description: Indices that it is limited to; all when empty.
@@ -1547,8 +1551,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               removedPods:
-                description: RemovedPods keeps spec.takenDownAt of the StatefulPods
-                  that were deleted lately.
+                description: RemovedPods keeps spec.takenDownAt of recently deleted
+                  StatefulPods, for policies that limit the pace.
                 items:
                   description: RemovedPod is what a set remembers of a StatefulPod
                     that was deleted.
@@ -1591,7 +1595,7 @@ spec:
                 description: SilentMembers are Ready pods that do not answer the ACM,
                   while other pods of the set do.
                 items:
-                  description: PolicyMember says whether the ACM can see one member.
+                  description: PolicyMember reports whether the ACM can see one member.
                   properties:
                     message:
                       description: Message says why the member is not visible.
@@ -1637,19 +1641,20 @@ spec:
                   is False.
                 properties:
                   connectionHelps:
-                    description: 'ConnectionHelps: a Policy''s connection can name
-                      the port, the login or the CA.'
+                    description: ConnectionHelps is true if a port, a login or a CA
+                      in a Policy's spec.connection may fix the problem.
                     type: boolean
                   refusedKey:
                     description: RefusedKey is the key in that Secret.
                     type: string
                   refusedSecret:
-                    description: RefusedSecret has the password that a member refuses.
+                    description: RefusedSecret names the Secret with the password
+                      that a member refuses.
                     type: string
                 type: object
               unseenSince:
-                description: UnseenSince is since when the ACM has seen no member
-                  of the application. It is set only with the ACM's --drain-unseen-after.
+                description: UnseenSince is the time since which the ACM has seen
+                  no member of the application. It is set only with the ACM's --drain-unseen-after.
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
@@ -1664,8 +1669,8 @@ spec:
                 minimum: -2147483648
                 type: integer
               wouldHold:
-                description: WouldHold is what the set's Policy has let pass under
-                  mode Observe.
+                description: WouldHold counts the steps that the set's Policy would
+                  have held, while it has mode Observe.
                 properties:
                   counted:
                     description: Counted has the last step of at most 128 pods, so
@@ -1706,7 +1711,8 @@ spec:
                         description: Pod of the step.
                         type: string
                       podUID:
-                        description: PodUID tells a repeated try from a new step.
+                        description: PodUID distinguishes a repeated try from a new
+                          step.
                         type: string
                       reason:
                         description: Reason is the first reason of the verdict.
@@ -1767,7 +1773,8 @@ spec:
                           description: Pod of the step.
                           type: string
                         podUID:
-                          description: PodUID tells a repeated try from a new step.
+                          description: PodUID distinguishes a repeated try from a
+                            new step.
                           type: string
                         reason:
                           description: Reason is the first reason of the verdict.
@@ -1865,13 +1872,14 @@ spec:
         - message: 'metadata.name: must be a DNS label (lower case letters, digits
             and ''-''), because pods and Services are named after it'
           rule: self.metadata.name.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
-        - message: 'spec.clientService.name: that Service is the one through which
-            the pods find each other; write another name or remove the field'
+        - message: 'spec.clientService.name: is the name of the governing Service,
+            which gives the pods their DNS names; write another name or remove the
+            field'
           rule: '!has(self.spec.clientService) || !has(self.spec.clientService.name)
             || self.spec.clientService.name != (has(self.spec.serviceName) && self.spec.serviceName.size()
             > 0 ? self.spec.serviceName : self.metadata.name)'
-        - message: 'spec.application: cannot be changed, since promises already made
-            are kept under it; create a new LiStatefulSet instead'
+        - message: 'spec.application: cannot be changed, since approvals and caps
+            are tracked by application; create a new LiStatefulSet instead'
           rule: '(has(self.spec.application) ? self.spec.application : self.metadata.name)
             == (has(oldSelf.spec.application) ? oldSelf.spec.application : self.metadata.name)'
         - message: 'spec.serviceName: cannot be changed, since the pods know each

@@ -49,7 +49,7 @@ spec:
       openAPIV3Schema:
         description: |-
           Operation is one type of change and the pods it concerns. Its spec is immutable; approval is per pod. Its status is a
-          projection of the StatefulPods' grants.
+          summary of the StatefulPods' grants.
 
           Written by: the podindex controller (spec), the operation controller (status).
         properties:
@@ -86,7 +86,8 @@ spec:
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               generation:
-                description: Generation of the PodIndex that asked for it.
+                description: Generation of the PodIndex from which the Operation was
+                  created.
                 format: int64
                 type: integer
               instances:
@@ -249,8 +250,9 @@ spec:
                         or of the denial.
                       type: string
                     denialToken:
-                      description: DenialToken came with a denial and goes back to
-                        the ACM, which tells by it whether the denial still stands.
+                      description: DenialToken came with a denial. The operator sends
+                        it back, so that the ACM can check whether the denial still
+                        stands.
                       type: string
                     index:
                       description: Index of the pod.
@@ -259,11 +261,12 @@ spec:
                       minimum: -2147483648
                       type: integer
                     key:
-                      description: Key that a denial holds for.
+                      description: Key identifies the desired state that a denial
+                        applies to.
                       type: string
                     maxPreparing:
                       description: MaxPreparing is how many pods the policy lets prepare
-                        at once. So many scale-ins of the set are open.
+                        at once. The operator opens that many scale-ins of the set.
                       format: int32
                       maximum: 2147483647
                       minimum: -2147483648
@@ -278,8 +281,8 @@ spec:
                             description: Action that is needed, such as leader.transfer.
                             type: string
                           byACM:
-                            description: 'ByACM: the ACM has an action of its own
-                              for it. A Policy''s action comes first.'
+                            description: ByACM is true if the ACM has a built-in action
+                              for this need. An action of the Policy takes precedence.
                             type: boolean
                           parameters:
                             description: Parameters of the action, as the rule gave
@@ -291,7 +294,8 @@ spec:
                               a pod.
                             type: string
                           undo:
-                            description: 'Undo: that action is undone after the step.'
+                            description: Undo is true if the built-in action is undone
+                              after the step.
                             type: boolean
                         required:
                         - action
@@ -348,7 +352,7 @@ spec:
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     since:
-                      description: Since when the state holds.
+                      description: Since is when the state last changed.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
@@ -394,7 +398,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               message:
-                description: 'Message: "etcd-1: 1 of 3 voters would be up, 2 needed".'
+                description: 'Message says which pod waits for what, such as "etcd-1:
+                  1 of 3 voters would be up, 2 needed".'
                 type: string
               observedGeneration:
                 description: ObservedGeneration is the generation that the status
@@ -406,17 +411,18 @@ spec:
                   succeeded.'
                 type: string
               reason:
-                description: Reason code of the instance shown.
+                description: Reason is the reason code of the instance that state
+                  describes.
                 type: string
               since:
-                description: Since when State and Reason hold.
+                description: Since is when state or reason last changed.
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               state:
-                description: 'State for people: that of the instance furthest on the
-                  way. In the end Complete, or Withdrawn or Superseded if no step
-                  has succeeded.'
+                description: State is the state of the most advanced instance. At
+                  the end it is Complete, or Withdrawn or Superseded if no step has
+                  succeeded.
                 type: string
             type: object
         required:

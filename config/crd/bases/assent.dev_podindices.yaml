@@ -65,7 +65,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: PodIndexSpec is what is wanted of the block's indices.
+            description: PodIndexSpec is the desired state of the block's indices.
             properties:
               application:
                 description: Application of the set.
@@ -81,7 +81,7 @@ spec:
                 description: Indices has one entry for each index that is desired,
                   or once was.
                 items:
-                  description: StagedIndex is what is wanted of one index.
+                  description: StagedIndex is the desired state of one index.
                   properties:
                     canary:
                       description: Canary names the canary that this index belongs
@@ -94,7 +94,7 @@ spec:
                       minimum: 0
                       type: integer
                     presence:
-                      description: Presence says whether the pod should exist.
+                      description: Presence reports whether the pod should exist.
                       enum:
                       - Present
                       - Absent
@@ -129,15 +129,15 @@ spec:
                       - node-lost
                       type: string
                     deadline:
-                      description: Deadline after which it will happen anyway, as
-                        the Node's annotation says.
+                      description: Deadline is when the maintenance happens anyway,
+                        from the Node's annotation.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     emptied:
                       description: |-
-                        Emptied: all pods are to leave the node. It is marked, or it was cordoned or tainted, as kubectl drain and autoscalers do before they
-                        evict one pod after another.
+                        Emptied is true if all pods have to leave the node. The Node is marked for maintenance, or is cordoned or tainted, as
+                        kubectl drain and autoscalers do before they evict its pods.
                       type: boolean
                     index:
                       description: Index of the pod.
@@ -146,8 +146,8 @@ spec:
                       minimum: -2147483648
                       type: integer
                     mode:
-                      description: Mode says whether the pod leaves the node for a
-                        while or for good.
+                      description: Mode reports whether the pod leaves the node for
+                        a while or for good.
                       enum:
                       - temporary
                       - permanent
@@ -156,9 +156,8 @@ spec:
                       description: Node that the pod is to leave.
                       type: string
                     nodeGone:
-                      description: 'NodeGone: there is proof that nothing runs on
-                        the node anymore: it is deleted, or a person has tainted it
-                        out-of-service.'
+                      description: 'NodeGone is true if the node is proven to run
+                        nothing anymore: the Node is deleted, or is tainted out-of-service.'
                       type: boolean
                     podUID:
                       description: PodUID is the UID of the Pod that the request is
@@ -191,7 +190,7 @@ spec:
             - setGeneration
             type: object
           status:
-            description: PodIndexStatus is the podindex controller's ledger of reservations.
+            description: PodIndexStatus records the podindex controller's reservations.
             properties:
               claims:
                 description: Claims are the reservations of live Operations. An index
@@ -239,8 +238,9 @@ spec:
                               not follow from its index.
                             type: string
                           released:
-                            description: 'Released: the instance has ended and no
-                              longer holds its index. The entry goes with the reservation.'
+                            description: Released is true once the instance has ended
+                              and no longer reserves its index. The entry is removed
+                              with the reservation.
                             type: boolean
                           replacement:
                             description: Replacement is the new pod's replacement
@@ -332,7 +332,8 @@ spec:
                 minimum: -2147483648
                 type: integer
               sequence:
-                description: Sequence of the last Operation reserved; never goes back.
+                description: Sequence is the number of the last reserved Operation.
+                  It never decreases.
                 format: int64
                 type: integer
               settled:
@@ -352,7 +353,7 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'spec.set, spec.application and spec.block: never change'
+        - message: 'spec.set, spec.application and spec.block: cannot be changed'
           rule: self.spec.set == oldSelf.spec.set && self.spec.block == oldSelf.spec.block
             && self.spec.application == oldSelf.spec.application
     served: true

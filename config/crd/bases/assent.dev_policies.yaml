@@ -61,7 +61,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: PolicySpec is what the team wants.
+            description: PolicySpec has the team's rules, targets and credentials.
             properties:
               acm:
                 description: ACM names the ACM that checks this Policy, from the operator's
@@ -143,8 +143,8 @@ spec:
                           type: string
                       type: object
                     need:
-                      description: Need is the action that a rule names in its need,
-                        such as leader.transfer.
+                      description: Need is the name of the action as a rule's need
+                        gives it, such as leader.transfer.
                       maxLength: 63
                       pattern: ^[a-z][a-z0-9_.-]*$
                       type: string
@@ -164,8 +164,9 @@ spec:
                       minimum: 1
                       type: integer
                     undo:
-                      description: Undo is made after the step, or when the step is
-                        called off, until it succeeds. The call may never have arrived.
+                      description: |-
+                        Undo is an HTTP request that is sent after the step, or when the step is called off, and is repeated until it succeeds. It is sent
+                        even if the call never arrived.
                       properties:
                         accept:
                           description: Accept lists the HTTP statuses that count as
@@ -262,8 +263,9 @@ spec:
                 pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                 type: string
               applicationMaxUnavailable:
-                description: 'ApplicationMaxUnavailable is the same cap over all guarded
-                  sets of an application. Default: the largest of its sets''.'
+                description: 'ApplicationMaxUnavailable is the hard cap over all guarded
+                  sets of an application. Default: the largest maxUnavailable of its
+                  sets.'
                 format: int32
                 maximum: 2147483647
                 minimum: 1
@@ -370,8 +372,8 @@ spec:
                   rule: '!has(self.oci) || !has(self.digest)'
               busyWhen:
                 description: |-
-                  BusyWhen says by which status an owner of the targets holds their drains. Default: the switchovers, upgrades and backups of the
-                  common operators. With an empty list no status does.
+                  BusyWhen lists the status values of a target's owner during which its drains wait. Default: the switchovers, upgrades and backups
+                  of the common operators. With an empty list, drains never wait for an owner's status.
                 items:
                   description: OwnerStatus is a field of an owner's status, and the
                     values that count.
@@ -443,8 +445,9 @@ spec:
                     - name
                     type: object
                   servers:
-                    description: Servers have credentials of their own, and never
-                      get the members'.
+                    description: Servers are other servers that collectors or actions
+                      call. They have their own credentials, and never get those of
+                      the members.
                     items:
                       description: PolicyServer is a server that collectors or actions
                         call, such as a Prometheus.
@@ -582,7 +585,7 @@ spec:
                   pdb:
                     description: |-
                       PDB says which PodDisruptionBudget the pods get. Managed (default) allows one eviction when all pods are ready.
-                      DenyAll allows none, so node autoscalers do not even ask. None creates no PDB.
+                      DenyAll allows none, so node autoscalers request no eviction. None creates no PDB.
                     enum:
                     - Managed
                     - DenyAll
@@ -590,7 +593,7 @@ spec:
                     type: string
                   unanswered:
                     description: |-
-                      Unanswered says what becomes of an eviction while the operator does not answer. Refuse needs config/guards, and is the
+                      Unanswered says what happens to an eviction while the operator does not answer. Refuse needs config/guards, and is the
                       default unless the installation sets another.
                       PDB leaves it to the PodDisruptionBudget, which knows neither the policy nor that a node has just died.
                     enum:
@@ -641,8 +644,9 @@ spec:
                   rule: 'type(self) == int ? self >= 1 : self.matches(''^([1-9][0-9]?|100)%$'')'
               mode:
                 default: Enforce
-                description: Mode Observe holds nothing, and records what it would
-                  have held. The platform's floor holds in both modes.
+                description: Mode is Enforce or Observe. Observe holds no step, and
+                  records which it would have held. The platform's floor applies in
+                  both modes.
                 enum:
                 - Enforce
                 - Observe
@@ -661,7 +665,8 @@ spec:
                 type: string
               progressDeadlineSeconds:
                 description: ProgressDeadlineSeconds is how long a guarded pod may
-                  take to become available before a condition says so. Default 600.
+                  take to become available before the condition Stalled reports it.
+                  Default 600.
                 format: int32
                 maximum: 2147483647
                 minimum: 1
@@ -673,13 +678,13 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               rego:
-                description: Rego is further rules of the bundle's package. It needs
+                description: Rego has further rules for the bundle's package. It needs
                   no package line.
                 maxLength: 65536
                 type: string
               size:
                 description: 'Size is how many pods each application of selected pods
-                  has. Default: what their owners want.'
+                  has. Default: the size that their owners report.'
                 format: int32
                 maximum: 1000
                 minimum: 1
@@ -733,8 +738,9 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               tests:
-                description: Tests are Rego tests that the rules must pass. They know
-                  the package as policy, and the library's helpers as testing.
+                description: Tests are Rego tests that the rules must pass. They can
+                  refer to the package as policy, and to the library's helpers as
+                  testing.
                 maxLength: 65536
                 type: string
             type: object
@@ -742,15 +748,16 @@ spec:
             - message: write either extends, which names a bundle of the cluster such
                 as default, or bundle
               rule: has(self.extends) != has(self.bundle)
-            - message: holds, applicationLabel, size and busyWhen are about what targets
-                selects; write targets, or remove them
+            - message: holds, applicationLabel, size and busyWhen apply only together
+                with targets; write targets, or remove them
               rule: has(self.targets) || !has(self.holds) && !has(self.applicationLabel)
                 && !has(self.size) && !has(self.busyWhen)
-            - message: write either application, for one, or applicationLabel, for
-                one for each value of that label
+            - message: write either application, for a single application, or applicationLabel,
+                for one application per label value
               rule: '!has(self.application) || !has(self.applicationLabel)'
           status:
-            description: PolicyStatus is what the ACM says of a Policy.
+            description: PolicyStatus is the state of a Policy, as the ACM reports
+              it.
             properties:
               actions:
                 description: Actions are the calls for steps that have not ended,
@@ -761,7 +768,7 @@ spec:
                     need, and is removed once the undo has succeeded.
                   properties:
                     acm:
-                      description: ACM makes the calls.
+                      description: ACM names the ACM that makes the calls.
                       type: string
                     answer:
                       description: Answer is the request and the beginning of its
@@ -771,14 +778,14 @@ spec:
                       description: Application of the step.
                       type: string
                     calledAt:
-                      description: CalledAt is since when the call succeeds.
+                      description: CalledAt is the time since which the call has succeeded.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     digest:
-                      description: Digest is of the action's call and undo. The ACM
-                        makes no call of another version. It is empty for the ACM's
-                        own actions.
+                      description: Digest is a hash of the action's call and undo.
+                        The ACM makes no call if the action has changed since. It
+                        is empty for the ACM's built-in actions.
                       type: string
                     failure:
                       description: Failure is why the last try failed.
@@ -790,14 +797,14 @@ spec:
                       minimum: -2147483648
                       type: integer
                     need:
-                      description: Need is as the rule gave it.
+                      description: Need is the need as the rule returned it.
                       properties:
                         action:
                           description: Action that is needed, such as leader.transfer.
                           type: string
                         byACM:
-                          description: 'ByACM: the ACM has an action of its own for
-                            it. A Policy''s action comes first.'
+                          description: ByACM is true if the ACM has a built-in action
+                            for this need. An action of the Policy takes precedence.
                           type: boolean
                         parameters:
                           description: Parameters of the action, as the rule gave
@@ -809,7 +816,8 @@ spec:
                             a pod.
                           type: string
                         undo:
-                          description: 'Undo: that action is undone after the step.'
+                          description: Undo is true if the built-in action is undone
+                            after the step.
                           type: boolean
                       required:
                       - action
@@ -824,13 +832,13 @@ spec:
                       description: Set of the step.
                       type: string
                     since:
-                      description: Since is when the rule first gave it.
+                      description: Since is when the rule first returned the need.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       type: string
                     undo:
-                      description: Undo is a copy, which an edit of the Policy does
-                        not change.
+                      description: Undo is a copy of the action's undo. A later edit
+                        of the Policy does not change it.
                       properties:
                         accept:
                           description: Accept lists the HTTP statuses that count as
@@ -896,7 +904,7 @@ spec:
                           type: string
                       type: object
                     undoWhen:
-                      description: UndoWhen is a copy too.
+                      description: UndoWhen is a copy of the action's undoWhen.
                       type: string
                     undoingSince:
                       description: UndoingSince is when the undo became due.
@@ -993,8 +1001,8 @@ spec:
                 format: int64
                 type: integer
               revision:
-                description: Revision decides now. It is the last good one while Ready
-                  is false.
+                description: Revision is the revision that decides now. It is the
+                  last good one while Ready is false.
                 type: string
               sets:
                 description: 'Sets are those that the Policy decides for: the first
@@ -1003,11 +1011,11 @@ spec:
                   description: PolicySet is one set that a Policy decides for.
                   properties:
                     members:
-                      description: Members are at most 16 of its pods, those that
-                        the ACM cannot see first.
+                      description: Members lists at most 16 of the set's pods. Those
+                        that the ACM cannot see come first.
                       items:
-                        description: PolicyMember says whether the ACM can see one
-                          member.
+                        description: PolicyMember reports whether the ACM can see
+                          one member.
                         properties:
                           message:
                             description: Message says why the member is not visible.
@@ -1042,8 +1050,8 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'metadata.name: a label has to name this Policy; write at most
-            63 lower-case letters, digits and ''-'', a letter first'
+        - message: 'metadata.name: must be usable as the value of the label assent.dev/policy;
+            write at most 63 lower-case letters, digits and ''-'', a letter first'
           rule: self.metadata.name.matches('^[a-z][a-z0-9-]{0,62}$')
     served: true
     storage: true

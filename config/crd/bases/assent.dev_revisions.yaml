@@ -57,7 +57,7 @@ spec:
             description: RevisionSpec is the template.
             properties:
               set:
-                description: Set that the template is of.
+                description: Set that the template belongs to.
                 type: string
               template:
                 description: Template exactly as the user's, in canonical JSON (keys
@@ -73,13 +73,14 @@ spec:
             properties:
               lastUsed:
                 description: |-
-                  LastUsed is when the set last wanted it, for itself or for a canary; absent while it does. The history limit removes the
-                  oldest unused first.
+                  LastUsed is when this stopped being the revision of the set or of a canary. It is absent while it still is. The history limit
+                  removes the oldest unused Revision first.
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               pods:
-                description: Pods whose desired or approved revision this is.
+                description: Pods counts the pods whose desired or approved revision
+                  this is.
                 format: int32
                 maximum: 2147483647
                 minimum: -2147483648

@@ -44,8 +44,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          StatefulPod is what is approved for one pod, named by index and replacement number. The Pod and the PVCs follow it
-          and nothing else. Its grant is write-ahead record, lock and instruction in one.
+          StatefulPod is the approved state of one pod, named by index and replacement number. The Pod and its PVCs change only
+          as this object says. Its grant records an approval before it is acted on, locks the pod, and instructs the controller.
 
           Written by: the operation controller (spec), the statefulpod controller (status).
         properties:
@@ -121,9 +121,9 @@ spec:
                       pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                       type: string
                     smaller:
-                      description: |-
-                        Smaller allows lowering the storage request. PVCs that are larger keep their size. Those that were still to be expanded need not
-                        be.
+                      description: Smaller allows lowering the storage request. PVCs
+                        that are larger keep their size, and a pending expansion is
+                        no longer required.
                       type: boolean
                     spec:
                       description: Spec of the PVC. A field directly under spec that
@@ -333,9 +333,9 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               claimsFrom:
-                description: |-
-                  ClaimsFrom is the pod name under which the PVCs are named, when they are an earlier StatefulPod's. Default: the
-                  own name.
+                description: 'ClaimsFrom is the pod name in the names of the PVCs,
+                  if they come from an earlier StatefulPod. Default: this StatefulPod''s
+                  name.'
                 type: string
               gated:
                 description: 'Gated: the Pod is created with the readiness gate assent.dev/in-service.'
@@ -348,12 +348,13 @@ spec:
                     description: Decision id of the approval.
                     type: string
                   evicts:
-                    description: 'Evicts: the Pod leaves its node, and so goes through
-                      the Eviction API.'
+                    description: Evicts is true if the Pod leaves its node, and is
+                      therefore removed through the Eviction API.
                     type: boolean
                   nearDeadline:
-                    description: 'NearDeadline: the Pod''s node is about to go anyway,
-                      so a backup of the Pod''s owner does not hold the eviction.'
+                    description: NearDeadline is true if the Pod's node is about to
+                      be removed anyway. A running backup of the Pod's owner then
+                      does not block the eviction.
                     type: boolean
                   operation:
                     description: Operation that it is for.
@@ -363,8 +364,8 @@ spec:
                       when there was none.
                     type: string
                   previous:
-                    description: Previous is what was approved before, to go back
-                      to if the grant is never acted on.
+                    description: Previous is what was approved before. It is restored
+                      if the grant is never acted on.
                     properties:
                       askedToLeave:
                         description: AskedToLeave before the grant.
@@ -413,12 +414,12 @@ spec:
                     type: boolean
                   replacement:
                     description: |-
-                      Replacement is the StatefulPod that a swap's add stage brings; then this grant is the index's lock only, and the
-                      replacement carries one of the same decision.
+                      Replacement names the StatefulPod that a swap's add stage creates. This grant then only locks the index, and the
+                      replacement has a grant with the same decision.
                     type: string
                   session:
-                    description: Session of the operator that received it, the only
-                      one that may act on it.
+                    description: Session is the operator's leadership term that received
+                      the approval. No other term may act on it.
                     type: string
                   stage:
                     description: Stage that is approved.
@@ -446,8 +447,9 @@ spec:
                 - type
                 type: object
               guarded:
-                description: 'Guarded: another controller owns and creates the Pod
-                  and its PVCs. The operator only deletes the Pod, as approved.'
+                description: Guarded is true if another controller owns and creates
+                  the Pod and its PVCs. The operator then only deletes the Pod, as
+                  approved.
                 type: boolean
               hostname:
                 description: 'Hostname of the Pod, fixed at the StatefulPod''s creation.
@@ -475,28 +477,30 @@ spec:
                 description: Node that the Pod has to be on; empty for any.
                 type: string
               outOfService:
-                description: 'OutOfService: the gate of a gated Pod is to be down.'
+                description: OutOfService is true if the readiness gate of a gated
+                  Pod is to be false.
                 type: boolean
               parameters:
                 additionalProperties:
                   type: string
                 description: |-
-                  Parameters of the approval under which the pod starts: annotations without the assent.dev/ prefix. They are for that
-                  start alone: once the pod has been ready they are taken off it, and a Pod that replaces it without an approval gets none.
+                  Parameters of the approval under which the pod starts. The Pod gets them as annotations, with the prefix assent.dev/. They
+                  are removed once the Pod has been Ready, and a Pod that replaces it without an approval gets none.
                 type: object
               rebuild:
                 description: Rebuild is the last rebuild of a guarded pod.
                 properties:
                   canceled:
-                    description: 'Canceled: the pod is to have its old volumes again.'
+                    description: Canceled is true if the pod is to get its old volumes
+                      back.
                     type: boolean
                   caughtUp:
-                    description: CaughtUp is the decision that has released the old
-                      volumes. It excludes canceled.
+                    description: CaughtUp is the id of the decision that has released
+                      the old volumes. It is never set together with canceled.
                     type: string
                   claimUIDs:
-                    description: ClaimUIDs are the PVCs that a person has asked to
-                      delete. They are absent if the node is the cause.
+                    description: ClaimUIDs are the UIDs of the PVCs that a user has
+                      asked to delete. They are absent if a node caused the rebuild.
                     items:
                       type: string
                     type: array
@@ -505,15 +509,17 @@ spec:
                     description: ID names this rebuild, also on the PVs that it keeps.
                     type: string
                   node:
-                    description: Node that goes for good with the old volumes.
+                    description: Node is the node that is removed for good with the
+                      old volumes.
                     type: string
                   request:
                     description: Request is the id of the last request that was read
-                      from the set. It outlasts rebuilds that a node causes.
+                      from the set. A later rebuild that a node causes does not clear
+                      it.
                     type: string
                   started:
-                    description: Started is written with the first grant, and never
-                      taken back. From then on no other member is stopped.
+                    description: Started is set with the first grant, and is never
+                      cleared. From then on no other member is stopped.
                     type: boolean
                 required:
                 - id
@@ -521,35 +527,35 @@ spec:
               replicas:
                 default: 0
                 description: |-
-                  Replicas is how many pods a PodDisruptionBudget expects on account of this one. The set's first pod stands for all, and
-                  the others for none. The listatefulset controller writes it while a PodDisruptionBudget needs it. It scales nothing.
+                  Replicas is how many pods a PodDisruptionBudget expects for this StatefulPod: the set's replicas for the first one, and 0 for
+                  the others. The listatefulset controller writes it while a PodDisruptionBudget needs it. It scales nothing.
                 format: int32
                 maximum: 2147483647
                 minimum: 0
                 type: integer
               restart:
-                description: Restart id approved.
+                description: Restart is the approved restart id.
                 type: string
               restoreNeedsApproval:
-                description: 'RestoreNeedsApproval: a lost Pod is only recreated under
-                  a grant.'
+                description: RestoreNeedsApproval is true if a lost Pod is recreated
+                  only under a grant.
                 type: boolean
               revision:
-                description: Revision approved.
+                description: Revision is the approved revision.
                 type: string
               set:
                 description: Set that the pod belongs to.
                 type: string
               state:
-                description: State approved.
+                description: State is the approved state.
                 enum:
                 - Running
                 - Stopped
                 type: string
               subdomain:
                 description: |-
-                  Subdomain of the Pod, fixed at the StatefulPod's creation. A hostname or subdomain of the template goes first.
-                  Empty: the set's name, and the template's hostname and subdomain are ignored.
+                  Subdomain of the Pod, fixed at the StatefulPod's creation. A hostname or subdomain in the template takes precedence.
+                  If this field is empty, the subdomain is the set's name, and the template's hostname and subdomain are ignored.
                 type: string
               takenDownAt:
                 description: TakenDownAt is when the pod was allowed to go down, oldest
@@ -570,7 +576,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'spec.set, spec.application, spec.index and spec.incarnation:
-                an identity never changes'
+                cannot be changed'
               rule: self.set == oldSelf.set && self.application == oldSelf.application
                 && self.index == oldSelf.index && self.incarnation == oldSelf.incarnation
           status:
@@ -578,14 +584,14 @@ spec:
               PVCs.
             properties:
               acted:
-                description: Acted names the last decision whose act the API server
+                description: Acted names the last decision whose write the API server
                   accepted.
                 type: string
               available:
                 description: |-
-                  Available: recorded UID, not terminating, Ready for minReadySeconds, at the approved revision. While a grant is
-                  open (status.finished does not name it yet) this and the fields about the pod may be some seconds old, because a
-                  pod that is replaced as approved is worth one write, not three; the Pod itself and the Operation tell more.
+                  Available is true if the Pod with the recorded UID is not terminating, has the approved revision, and has been Ready for
+                  minReadySeconds. While a grant is open (status.finished does not name it yet), this and the other fields about the Pod may be
+                  some seconds old, to save status writes. The Pod and the Operation are more current.
                 type: boolean
               conditions:
                 description: 'Conditions: Available, PodLost, PodAccepted, ClaimsReady,
@@ -657,18 +663,18 @@ spec:
                 x-kubernetes-list-type: atomic
               ended:
                 description: |-
-                  Ended tells of Pods that ended for good within minutes of their creation, one after the other: the next one is created after a
-                  pause that doubles each time. Absent once one has lasted, and after an approved start.
+                  Ended counts the Pods in a row that failed or completed within minutes of their creation. The next Pod is created after a
+                  pause that doubles each time. It is absent once a Pod has lasted, and after an approved start.
                 properties:
                   lastUID:
-                    description: LastUID is the last one's.
+                    description: LastUID is the UID of the last one.
                     type: string
                   reason:
                     description: Reason why the last one ended, in the words of its
                       node.
                     type: string
                   times:
-                    description: Times is how many they are.
+                    description: Times is the number of such Pods.
                     format: int32
                     maximum: 2147483647
                     minimum: -2147483648
@@ -688,7 +694,7 @@ spec:
                     description: Decision id of the approval.
                     type: string
                   reason:
-                    description: Reason says who refuses.
+                    description: Reason says which PDB or rule refused.
                     properties:
                       author:
                         description: Author is Operator, ACM or Policy. A policy may
@@ -713,7 +719,7 @@ spec:
                     - code
                     type: object
                   refusedAt:
-                    description: At is when.
+                    description: At is the time of the refusal.
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{6}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                     type: string
@@ -731,7 +737,7 @@ spec:
                 type: object
               finished:
                 description: 'Finished names the last decision that is done: the pod
-                  is as it was granted to become.'
+                  has reached the granted state.'
                 type: string
               impossible:
                 description: |-
@@ -804,8 +810,8 @@ spec:
                           description: Claim is the PVC's name.
                           type: string
                         claimUID:
-                          description: ClaimUID is the only UID of that name that
-                            the rebuild deletes.
+                          description: ClaimUID is the PVC's UID. The rebuild deletes
+                            no other PVC of that name.
                           type: string
                         request:
                           anyOf:
@@ -835,20 +841,21 @@ spec:
                     description: PodUID is that of the Pod on the new volumes.
                     type: string
                   problem:
-                    description: Problem says what only a person can correct.
+                    description: Problem describes a problem that only a person can
+                      correct.
                     type: string
                 required:
                 - id
                 - phase
                 type: object
               since:
-                description: Since when Available has its value.
+                description: Since is when available last changed.
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                 type: string
               started:
-                description: 'Started names the last decision whose parameters a pod
-                  has started with: they are not given to another.'
+                description: Started names the last decision whose parameters a Pod
+                  has started with. No other Pod gets them.
                 type: string
             type: object
         required:
