@@ -78,7 +78,7 @@ var declarations = []struct {
 	pattern *regexp.Regexp
 }{
 	{"metric ", regexp.MustCompile(`(?s)"(assent_acm_\w+)",\s+(?:Help: )?"[^"]*"(?:,\s+Buckets: [^}]*\})?\}?,\s+(?:\[\]string\{([^}]*)\})?`)},
-	{"metric assent_operator_", regexp.MustCompile(`\b(?:counter|gauge|histogram|describe|desc)\("(\w+)",\s+"[^"]*"([^)]*)\)`)},
+	{"metric assent_operator_", regexp.MustCompile(`\b(?:counter|gauge|histogram|describe|desc|newCounter|newGauge|newHistogram|newDesc)\("(\w+)",\s+"[^"]*"([^)]*)\)`)},
 	{"metric assent_operator_", regexp.MustCompile(`Subsystem: "operator", Name: "(\w+)"()`)},
 	{"code ", regexp.MustCompile(`[cC]ode\w*[")]?\s*(?:=|:=?)\s*"([a-z_]{2,}\.[a-z_.]+)"()`)},
 	{"reason ", regexp.MustCompile(`\b(?:[rR]eason|Condition)[A-Z]\w*\s+= "([A-Z]\w+)"()`)},

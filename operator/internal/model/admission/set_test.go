@@ -106,7 +106,7 @@ var refused = map[string]struct {
 		[]string{"metadata.annotations[assent.dev/break-glass]: until: 2026-01-06T12:00:01Z is more than 24 hours ahead; write a nearer time, " +
 			"or change the bundle if the exception is needed for longer"}},
 	"an override for an Operation that does not exist": {breakGlass(`{"force":"db-0-dep-4","reason":"x","until":"2026-01-05T13:00:00Z"}`),
-		[]string{`metadata.annotations[assent.dev/break-glass]: force: the set has no Operation "db-0-dep-4"; open are db-0-dep-5`}},
+		[]string{`metadata.annotations[assent.dev/break-glass]: force: the set has no Operation "db-0-dep-4"; the open Operations are db-0-dep-5`}},
 	"two mistakes": {func(s *set) { s.Spec.ACM, s.Spec.Template = "x", template(`{spec: {}}`) }, []string{
 		`spec.acm: the operator knows no "x"; write one of default, payments, or add it to the operator's --acm flags`,
 		"spec.template.spec.containers: at least one container is needed",

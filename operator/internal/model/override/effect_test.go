@@ -26,7 +26,7 @@ func TestAnOverrideForAnOperationThatDoesNotExistNamesThoseThatDo(t *testing.T) 
 	ended := waiting("db-0-dep-1", "quorum.majority")
 	ended.Status.Instances[0].State = v1alpha1.Succeeded
 	open := []v1alpha1.Operation{waiting("db-0-out-3", "x"), waiting("db-0-dep-2", "x"), ended}
-	require.ErrorContains(t, CheckForcedOperation(force, open), `force: the set has no Operation "db-0-dep-4"; open are db-0-dep-2, db-0-out-3`)
+	require.ErrorContains(t, CheckForcedOperation(force, open), `force: the set has no Operation "db-0-dep-4"; the open Operations are db-0-dep-2, db-0-out-3`)
 	require.ErrorContains(t, CheckForcedOperation(force, open[2:]), `force: the set has no Operation "db-0-dep-4", and none is open`)
 	require.NoError(t, CheckForcedOperation(force, append(open, waiting("db-0-dep-4", "x"))))
 	require.NoError(t, CheckForcedOperation(&v1alpha1.Override{Force: "db-0-dep-1"}, open), "it may have ended because of the order")
