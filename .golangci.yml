@@ -54,6 +54,7 @@ linters:
             - $gostd
             - k8s.io/api
             - k8s.io/apimachinery
+            - assent.dev/assent/operator/api/v1alpha1 # in package probe
             - mvdan.cc/sh/v3/syntax # a parser, in package connection
 
         # Planners are functions of what was observed: a client, a context, a logger or a clock in

@@ -29,7 +29,7 @@ SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 list_packages = $(patsubst assent.dev/assent/%,./%,$(shell go list -find -e -tags integration $(1)))
 # These packages test the product. The others test our own test tools.
-PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/... ./internal/...)) \
+PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/...)) \
 	./bundles ./policies ./test/limits ./test/manual ./test/release ./test/released ./test/tiers
 TOOL_PACKAGES = $(filter-out $(PRODUCT_PACKAGES) ./test/realnode,$(call list_packages,./...))
 

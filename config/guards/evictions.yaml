@@ -10,7 +10,7 @@
 # assent-eviction-probe, which takes the same way and needs no pod.
 #
 # A rule cannot answer 429 (reasonToCode in k8s.io/apiserver), and kubectl drain retries nothing else. So two further webhooks turn
-# these refusals into a 429. They learn of one by a dry run of an Inspection with the pod's name: see internal/probe.
+# these refusals into a 429. They learn of one by a dry run of an Inspection with the pod's name: see operator/api/probe.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
-	"assent.dev/assent/internal/probe"
+	"assent.dev/assent/operator/api/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/proto/acm/transport"
 )

@@ -105,19 +105,28 @@ func (t *trial) read(ctx context.Context) (*report.Trial, error) {
 	return r.Trial(ctx)
 }
 
-func (t *trial) start(ctx context.Context) error {
+// scanApplications returns what a scan reads, and the applications that it finds.
+func (t *trial) scanApplications(ctx context.Context) (scan.Input, []scan.Application, error) {
 	systems, err := scan.Shipped()
 	if err != nil {
-		return err
+		return scan.Input{}, nil, err
 	}
 	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.everywhere)
+	if err != nil {
+		return scan.Input{}, nil, err
+	}
+	return in, scan.Make(in, systems, t.shell(t.cmd), scan.Wish{}).Applications, nil
+}
+
+func (t *trial) start(ctx context.Context) error {
+	in, applications, err := t.scanApplications(ctx)
 	if err != nil {
 		return err
 	}
 	if in.NotInstalled && !t.print {
 		return errors.New("this cluster has no LiStatefulSet CRD; install Assent (docs/install.md), or add --print")
 	}
-	plan := change.PlanTrial(in, scan.Make(in, systems, t.shell(t.cmd), scan.Wish{}).Applications)
+	plan := change.PlanTrial(in, applications)
 	var manifests []*v1alpha1.Policy
 	for _, entry := range plan.Entries {
 		switch {
@@ -235,16 +244,12 @@ func (t *trial) enforce(ctx context.Context) error {
 
 // readFinalHolds returns, by their Policy, the applications that may never be able to spare a member.
 func (t *trial) readFinalHolds(ctx context.Context) (map[client.ObjectKey]*scan.FinalHold, error) {
-	systems, err := scan.Shipped()
-	if err != nil {
-		return nil, err
-	}
-	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.everywhere)
+	_, applications, err := t.scanApplications(ctx)
 	if err != nil {
 		return nil, err
 	}
 	holds := map[client.ObjectKey]*scan.FinalHold{}
-	for _, a := range scan.Make(in, systems, t.shell(t.cmd), scan.Wish{}).Applications {
+	for _, a := range applications {
 		if a.FinalHold != nil {
 			holds[client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy}] = a.FinalHold
 		}

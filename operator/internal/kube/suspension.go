@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"assent.dev/assent/internal/probe"
+	"assent.dev/assent/operator/api/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/workload"
 )
@@ -107,7 +107,7 @@ func SuspendableBindings(ctx context.Context, r client.Reader) ([]admissionregis
 	return list.Items, nil
 }
 
-// AnswersSuspensionProbe reports whether the binding is one of config/guards/suspension.yaml. An overlay may have changed its name's ends.
+// AnswersSuspensionProbe reports whether the binding is one of config/guards/suspension.yaml. An overlay may add a prefix or a suffix.
 func AnswersSuspensionProbe(b *admissionregistrationv1.ValidatingAdmissionPolicyBinding) bool {
 	return strings.Contains(b.Spec.PolicyName, "assent-suspension")
 }

@@ -23,6 +23,9 @@ type Node struct {
 	Taints []corev1.Taint
 }
 
+// autoscalers are the drainers that are known without a flag.
+var autoscalers, _ = maintenance.ParseDrainers(nil) //nolint:errcheck // only the presets are parsed
+
 // NodeOf reads a Node. Its condition Ready is Unknown once the kubelet has been silent for the node controller's grace period.
 func NodeOf(n *corev1.Node) Node {
 	dead := slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
@@ -30,7 +33,6 @@ func NodeOf(n *corev1.Node) Node {
 	})
 	_, annotated := n.Annotations[v1alpha1.AnnotationMaintenance]
 	_, timed := n.Annotations[v1alpha1.AnnotationMaintenanceDeadline]
-	autoscalers, _ := maintenance.ParseDrainers(nil) //nolint:errcheck // only the presets are parsed
 	retired := autoscalers.GoesForGood(n)
 	return Node{Dead: dead, Retired: retired, Lost: maintenance.Lost(n), Cordoned: n.Spec.Unschedulable, Annotated: annotated, Timed: timed, Taints: n.Spec.Taints}
 }

@@ -143,7 +143,7 @@ func (e Editor) releasePods(ctx context.Context, set *look.Set) (needs []string,
 
 // describeNeeds returns the actions in a Pod's annotation of needs, or the annotation itself if it has none.
 func describeNeeds(annotation string) string {
-	var needs []struct{ Action string }
+	var needs []v1alpha1.Need
 	if json.Unmarshal([]byte(annotation), &needs) != nil {
 		return annotation
 	}
