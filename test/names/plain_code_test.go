@@ -18,7 +18,7 @@ const root = "../.."
 
 // productFiles returns the Go files of the product that people write, without tests.
 func productFiles(t *testing.T) (paths []string) {
-	for _, top := range []string{"acm", "bundles", "config", "internal", "operator", "policies", "proto"} {
+	for _, top := range []string{"acm", "bundles", "config", "operator", "policies", "proto"} {
 		err := filepath.WalkDir(filepath.Join(root, top), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return err

@@ -110,20 +110,29 @@ func (t *trialRun) readReport(ctx context.Context) (*report.Trial, error) {
 	return r.Trial(ctx)
 }
 
-// startTrial creates a Policy in mode Observe for each replicated application that has no policy, or prints those Policies.
-func (t *trialRun) startTrial(ctx context.Context) error {
+// scanApplications returns what a scan reads, and the applications that it finds.
+func (t *trialRun) scanApplications(ctx context.Context) (scan.Input, []scan.Application, error) {
 	systems, err := scan.Shipped()
 	if err != nil {
-		return err
+		return scan.Input{}, nil, err
 	}
 	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.allNamespaces)
+	if err != nil {
+		return scan.Input{}, nil, err
+	}
+	return in, scan.Make(in, systems, t.userShell(t.cmd), scan.Request{}).Applications, nil
+}
+
+// startTrial creates a Policy in mode Observe for each replicated application that has no policy, or prints those Policies.
+func (t *trialRun) startTrial(ctx context.Context) error {
+	in, applications, err := t.scanApplications(ctx)
 	if err != nil {
 		return err
 	}
 	if in.NotInstalled && !t.print {
 		return errors.New("this cluster has no LiStatefulSet CRD; install Assent (docs/install.md), or add --print")
 	}
-	plan := change.PlanTrial(in, scan.Make(in, systems, t.userShell(t.cmd), scan.Request{}).Applications)
+	plan := change.PlanTrial(in, applications)
 	var manifests []*v1alpha1.Policy
 	for _, entry := range plan.Entries {
 		switch {
@@ -243,16 +252,12 @@ func (t *trialRun) enforceTrial(ctx context.Context) error {
 
 // readPermanentHolds returns, by their Policy, the applications that may never be able to spare a member.
 func (t *trialRun) readPermanentHolds(ctx context.Context) (map[client.ObjectKey]*scan.PermanentHold, error) {
-	systems, err := scan.Shipped()
-	if err != nil {
-		return nil, err
-	}
-	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.allNamespaces)
+	_, applications, err := t.scanApplications(ctx)
 	if err != nil {
 		return nil, err
 	}
 	holds := map[client.ObjectKey]*scan.PermanentHold{}
-	for _, a := range scan.Make(in, systems, t.userShell(t.cmd), scan.Request{}).Applications {
+	for _, a := range applications {
 		if a.PermanentHold != nil {
 			holds[client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy}] = a.PermanentHold
 		}
