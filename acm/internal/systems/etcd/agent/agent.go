@@ -110,6 +110,14 @@ func (a *preparer) trackAnnounced(needs []need) (canceled []string) {
 
 // carryOut makes the etcd call for the step.
 func (a *preparer) carryOut(ctx context.Context, c *clientv3.Client, s step) error {
+	if len(s.sendTo) > 0 {
+		chosen, err := a.newClient(s.sendTo)
+		if err != nil {
+			return err
+		}
+		defer chosen.Close()
+		c = chosen
+	}
 	switch s.do {
 	case add:
 		_, err := c.MemberAddAsLearner(ctx, []string{s.peerURL})
@@ -121,13 +129,7 @@ func (a *preparer) carryOut(ctx context.Context, c *clientv3.Client, s step) err
 		_, err := c.MemberRemove(ctx, s.member)
 		return err
 	case transfer:
-		// Only the leader itself can hand over.
-		leader, err := a.newClient(s.leaderURLs)
-		if err != nil {
-			return err
-		}
-		defer leader.Close()
-		_, err = leader.MoveLeader(ctx, s.member)
+		_, err := c.MoveLeader(ctx, s.member)
 		return err
 	}
 	return nil

@@ -43,8 +43,8 @@ type step struct {
 	member uint64
 	// peerURL is that of the member to add.
 	peerURL string
-	// leaderURLs are the client URLs of the current leader.
-	leaderURLs []string
+	// sendTo has the client URLs of the members that may get the call. If it is empty, any member may.
+	sendTo []string
 	// why is the reason for the step, or for doing nothing. The text changes only when the reason does.
 	why string
 }
@@ -94,8 +94,9 @@ func decideRemove(n need, members []member) step {
 	if m == nil {
 		return noAction("%s is no member", n.Subject)
 	}
+	removal := step{do: remove, member: m.id, sendTo: otherLiveVoterURLs(m.id, members), why: "its pod is being removed permanently"}
 	if m.learner {
-		return step{do: remove, member: m.id, why: "its pod is being removed permanently"}
+		return removal
 	}
 	voters, up := 0, 0
 	for i := range members {
@@ -116,7 +117,22 @@ func decideRemove(n need, members []member) step {
 	if up < needed {
 		return noAction("refused: without %s %d of %d voters would be up, %d are needed", n.Subject, up, voters, needed)
 	}
-	return step{do: remove, member: m.id, why: fmt.Sprintf("its pod is being removed permanently; %d of %d voters stay up, %d are needed", up, voters, needed)}
+	removal.why += fmt.Sprintf("; %d of %d voters stay up, %d are needed", up, voters, needed)
+	return removal
+}
+
+// otherLiveVoterURLs returns a client URL of each voter that answers, except for the member with the ID.
+// A member that gets the call for its own removal may stop before it replies, and etcd then reports "server stopped" for a removal that succeeded.
+func otherLiveVoterURLs(id uint64, members []member) []string {
+	var urls []string
+	for i := range members {
+		m := &members[i]
+		isOtherLiveVoter := !m.learner && m.answers && m.id != id
+		if isOtherLiveVoter && m.hasStarted() {
+			urls = append(urls, m.clientURLs[0])
+		}
+	}
+	return urls
 }
 
 // findSubject returns the need's member: by the parameter id, or without it by a name that only one member has. It returns nil if none fits.
@@ -165,7 +181,8 @@ func decideTransfer(n need, members []member) step {
 	if next == nil {
 		return noAction("no other voter is caught up")
 	}
-	return step{do: transfer, member: next.id, leaderURLs: leader.clientURLs, why: n.Subject + " is to be stopped; next is " + next.displayName()}
+	// Only the leader itself can hand over.
+	return step{do: transfer, member: next.id, sendTo: leader.clientURLs, why: n.Subject + " is to be stopped; next is " + next.displayName()}
 }
 
 // unstartedLearnerAt returns the ID of the learner with the peer URL if it has never run, and otherwise 0.

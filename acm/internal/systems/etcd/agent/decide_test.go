@@ -86,6 +86,17 @@ func TestWhatANeedComesDownTo(t *testing.T) {
 	}
 }
 
+func TestRemovalIsSentToLiveVotersThatStay(t *testing.T) {
+	list := voters(6)
+	for i := range list {
+		list[i].clientURLs = []string{list[i].name}
+	}
+	down(&list[1])
+	learning(&list[5])
+	require.Equal(t, []string{"etcd-0", "etcd-2", "etcd-4"}, decideStep(goes(3), list).sendTo, "a voter")
+	require.Equal(t, []string{"etcd-0", "etcd-2", "etcd-3", "etcd-4"}, decideStep(goes(5), list).sendTo, "a learner")
+}
+
 func TestNoRemovalLeavesFewerThanAMajority(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		list := voters(rapid.IntRange(1, 7).Draw(t, "voters"))
