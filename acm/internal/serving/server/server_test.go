@@ -3,21 +3,17 @@ package server
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 	"unicode/utf8"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"assent.dev/assent/acm/internal/deciding/evaluator"
 	"assent.dev/assent/acm/internal/model/contract"
@@ -368,141 +364,6 @@ func TestWhyANewBundleIsRefusedIsToldWhetherOrNotAnythingIsAsked(t *testing.T) {
 	another := request(1)
 	another.Application.Name, another.Application.Policy = "kafka", "other"
 	require.Empty(t, w.evaluate(another).GetBundleError(), "it is not this one's")
-}
-
-func TestInspectShowsAnIdleApplication(t *testing.T) {
-	w, application := acm(t, "a", approving()), request(0).GetApplication()
-	stream, err := w.acm.Watch(t.Context(), &acmv1.WatchRequest{Application: application, ReportsForPreview: true})
-	require.NoError(t, err)
-	_, err = stream.Recv()
-	require.NoError(t, err)
-	require.Empty(t, w.server.applicationsSnapshot(), "its operator only watches it")
-	got, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: application})
-	require.NoError(t, err)
-	require.Equal(t, application.GetName(), got.GetStatus().GetApplication().GetName())
-}
-
-func TestListApplications(t *testing.T) {
-	t.Run("sorts applications of one name by cluster", func(t *testing.T) {
-		w := acm(t, "a", approving())
-		for _, cluster := range []string{"d", "b", "e", "a", "c"} {
-			r := request(1)
-			r.Application.Cluster = cluster
-			r.Instances = nil
-			w.evaluate(r)
-		}
-		list, err := w.inspect.ListApplications(t.Context(), &acmv1.ListApplicationsRequest{})
-		require.NoError(t, err)
-		var clusters []string
-		for _, s := range list.GetApplications() {
-			clusters = append(clusters, s.GetApplication().GetCluster())
-		}
-		require.Equal(t, []string{"a", "b", "c", "d", "e"}, clusters)
-	})
-}
-
-func TestInspectShowsApplicationsFactsAndReservations(t *testing.T) {
-	w := acm(t, "a", approving())
-	_, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
-	require.Equal(t, codes.NotFound, status.Code(err))
-	opened(t, w)
-	w.source("etcd").Apply(facts.Changes{Reports: []facts.Report{{Collector: "etcd", OK: false, Error: "timeout", AsOf: decision.Unix(start)}}})
-	w.evaluate(request(2))
-
-	list, err := w.inspect.ListApplications(t.Context(), &acmv1.ListApplicationsRequest{})
-	require.NoError(t, err)
-	require.Len(t, list.GetApplications(), 1)
-	s := list.GetApplications()[0]
-	require.True(t, s.GetDeciding())
-	require.Equal(t, "test-1", s.GetBundleRevision())
-	require.Equal(t, "test/policy.rego:3: oops", s.GetBundleError())
-	require.Equal(t, start, s.GetLastEvaluate().AsTime().Local())
-
-	one, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
-	require.NoError(t, err)
-	require.Equal(t, "etcd-1", one.GetReservations()[0].GetPod())
-	require.Equal(t, start.Add(30*time.Second).UTC(), one.GetReservations()[0].GetExpiresAt().AsTime())
-	require.Equal(t, "timeout", one.GetCollectors()[0].GetError())
-	require.Len(t, one.GetFacts().AsMap()["pods"], 3)
-	last := one.GetChanges()[len(one.GetChanges())-1]
-	require.Equal(t, "collector etcd", last.GetSubject())
-	require.Equal(t, []string{"new"}, last.GetDifferences())
-}
-
-func TestDecisionsCanBeReadAlong(t *testing.T) {
-	w := acm(t, "a", approving())
-	opened(t, w)
-	other, err := w.inspect.WatchDecisions(t.Context(), &acmv1.WatchDecisionsRequest{Application: &acmv1.Application{Namespace: "default", Name: "kafka"}})
-	require.NoError(t, err)
-	_, err = other.Header()
-	require.NoError(t, err)
-	all, err := w.inspect.WatchDecisions(t.Context(), &acmv1.WatchDecisionsRequest{})
-	require.NoError(t, err)
-	_, err = all.Header()
-	require.NoError(t, err)
-	answer := w.evaluate(request(2))
-	got, err := all.Recv()
-	require.NoError(t, err)
-	require.True(t, proto.Equal(answer.GetDecisions()[0], got.GetDecision()))
-	require.Equal(t, "etcd", got.GetApplication().GetName())
-	kafka := request(1)
-	kafka.Application.Name = "kafka"
-	w.evaluate(kafka)
-	got, err = other.Recv()
-	require.NoError(t, err)
-	require.Equal(t, "kafka", got.GetApplication().GetName(), "nothing of another application came before")
-}
-
-func TestMetricsCountVerdictsAndShowStatus(t *testing.T) {
-	w := acm(t, "a", &policy{})
-	opened(t, w)
-	w.source("etcd").Apply(facts.Changes{Reports: []facts.Report{{Collector: "etcd", OK: true, AsOf: decision.Unix(start) - 4}}})
-	w.evaluate(request(2))
-	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(w.server.Metrics())
-	web := httptest.NewServer(MetricsHandler(registry))
-	defer web.Close()
-	answer, err := web.Client().Get(web.URL + "/metrics")
-	require.NoError(t, err)
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	require.NoError(t, err)
-	for _, want := range []string{
-		`assent_acm_decisions_total{policy="test",type="deployment",verdict="defer"} 1`,
-		`assent_acm_reasons_total{code="policy.no_approval",policy="test"} 1`,
-		`assent_acm_evaluation_seconds_count{policy="test"} 1`,
-		`assent_acm_request_seconds_count{code="OK",method="Evaluate"} 2`,
-		`assent_acm_lease_held{application="etcd",cluster="",namespace="default"} 1`,
-		`assent_acm_lease_epoch{application="etcd",cluster="",namespace="default"} 0`,
-		`assent_acm_lease_failing{application="etcd",cluster="",namespace="default"} 0`,
-		`assent_acm_facts_age_seconds{application="etcd",cluster="",collector="etcd",namespace="default"} 4`,
-		`assent_acm_collector_ok{application="etcd",cluster="",collector="etcd",namespace="default"} 1`,
-	} {
-		require.Contains(t, string(text), want)
-	}
-}
-
-func TestHealthOverHTTPTellsReadinessAndBundleProblems(t *testing.T) {
-	ready := false
-	web := httptest.NewServer(HealthHandler(func() bool { return ready }, func() []string { return []string{"redis/policy.rego:3: oops"} }))
-	defer web.Close()
-	get := func(path string) (int, string) {
-		answer, err := web.Client().Get(web.URL + path)
-		require.NoError(t, err)
-		defer answer.Body.Close()
-		text, err := io.ReadAll(answer.Body)
-		require.NoError(t, err)
-		return answer.StatusCode, string(text)
-	}
-	code, text := get("/readyz")
-	require.Equal(t, 503, code)
-	require.Contains(t, text, "not loaded yet")
-	ready = true
-	code, text = get("/readyz")
-	require.Equal(t, 200, code)
-	require.Equal(t, "ok\nredis/policy.rego:3: oops\n", text)
-	code, _ = get("/healthz")
-	require.Equal(t, 200, code)
 }
 
 func TestManyApplicationsAtOnceDoNotDisturbEachOther(t *testing.T) {

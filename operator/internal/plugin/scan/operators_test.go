@@ -78,6 +78,30 @@ func TestPodsOfOperatorsAndCharts(t *testing.T) {
 		require.Contains(t, todo[0].Text, "the members answer in TLS")
 		require.Regexp(t, `kind: Policy.*caSecretRef.* && kubectl assent guard db --policy=db`, todo[0].Command)
 	})
+	t.Run("ECK with a client certificate", func(t *testing.T) {
+		eck := setOf(t, "eck", operated)
+		spec := &eck.Spec.Template.Spec
+		server := &spec.Containers[0]
+		server.Env = append(server.Env, corev1.EnvVar{Name: "READINESS_PROBE_PROTOCOL", Value: "https"})
+		server.VolumeMounts = append(server.VolumeMounts, corev1.VolumeMount{Name: "client", MountPath: "/usr/share/elasticsearch/config/client-cert"})
+		secret := &corev1.SecretVolumeSource{SecretName: "db-es-client-cert"}
+		spec.Volumes = append(spec.Volumes, corev1.Volume{Name: "client", VolumeSource: corev1.VolumeSource{Secret: secret}})
+		require.Contains(t, secretsOf(scanned(t, Request{}, eck)[0]), "db-es-client-cert(tls.crt tls.key)")
+	})
+	t.Run("Consul's chart may have ACLs in a ConfigMap", func(t *testing.T) {
+		const server = "image: hashicorp/consul, ports: [{containerPort: 8300}, {containerPort: 8500}]"
+		const advice = "a token with operator:read"
+		const ofChart = server + `, env: [{name: CONSUL_DISABLE_PERM_MGMT, value: "true"}]`
+		require.Contains(t, fmt.Sprint(scanned(t, Request{}, set("db", ofChart))[0].ToDo), advice)
+		require.NotContains(t, fmt.Sprint(scanned(t, Request{}, set("db", server))[0].ToDo), advice)
+	})
+	t.Run("Redis may have its password in an ACL file", func(t *testing.T) {
+		const server = "image: redis, args: [--aclfile, /etc/users.acl]"
+		const advice = "if the ACL file gives"
+		const withPassword = server + ", env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: db, key: password}}}]"
+		require.Contains(t, fmt.Sprint(scanned(t, Request{}, set("db", server))[0].ToDo), advice)
+		require.NotContains(t, fmt.Sprint(scanned(t, Request{}, set("db", withPassword))[0].ToDo), advice)
+	})
 	t.Run("only Dragonfly's operator fails over", func(t *testing.T) {
 		require.NotContains(t, fmt.Sprint(scanned(t, Request{}, setOf(t, "dragonfly", operated))[0].Risks), "no failover")
 		require.Contains(t, fmt.Sprint(scanned(t, Request{}, setOf(t, "dragonfly"))[0].Risks), "no failover")
