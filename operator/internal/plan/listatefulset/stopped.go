@@ -7,15 +7,16 @@ import (
 	"assent.dev/assent/operator/internal/model/indexrange"
 )
 
-// stoppedIndices returns the indices that still have PVCs while the set has zero replicas. Such a set is stopped, not empty: its
-// pods return as the members that they were. Bootstrapping a new cluster could lose data that only one member has.
-// The result is empty for a set that does not reuse PVCs.
+// stoppedIndices returns the indices that still have PVCs while the set has zero replicas or no available pod. Such a set is
+// stopped, not empty: its pods return as the members that they were. Bootstrapping a new cluster could lose data that only one
+// member has. The result is empty for a set that does not reuse PVCs.
 func stoppedIndices(in Input) map[int32]bool {
 	// A set that comes back with too few pods for a majority is still stopped: no member has written without the others.
 	available := func(s v1alpha1.StatefulPod) bool { return s.Status.Available }
 	stopped := map[int32]bool{}
-	serves := slices.ContainsFunc(in.StatefulPods, available) || int(in.Size()) > len(in.StatefulPods)
-	isRunning := Replicas(in.Set) > 0 && serves
+	hasPodsInIdleBlocks := int(in.Size()) > len(in.StatefulPods) // all pods of an idle block are available
+	hasAvailablePod := slices.ContainsFunc(in.StatefulPods, available) || hasPodsInIdleBlocks
+	isRunning := Replicas(in.Set) > 0 && hasAvailablePod
 	if isRunning || !in.Set.ReusesClaims() {
 		return stopped
 	}
@@ -28,8 +29,9 @@ func stoppedIndices(in Input) map[int32]bool {
 	return stopped
 }
 
-// stoppedIndexLimit returns the highest member's index of a stopped set, plus one. Without it, an index that scaleIn.indices removed earlier
-// would start in that member's place.
+// stoppedIndexLimit returns the highest index in status.everAvailable plus one, or 0 if there is none. It replaces indexLimit for a
+// stopped set, which has no index in use. It does not limit the set's size: below it, the indices in spec.scaleIn.indices are chosen
+// last. Without it, an index that a scale-in removed earlier would start in place of the highest member.
 func stoppedIndexLimit(set *v1alpha1.LiStatefulSet) int32 {
 	members, err := indexrange.Parse(set.Status.EverAvailable)
 	if err != nil || len(members) == 0 {

@@ -107,10 +107,11 @@ func (snap *snapshot) countPodsWaitingForNode() {
 			snap.podsWaitingForNode[g]++
 		}
 	}
+	// The StatefulPods of idle blocks are not in the snapshot. Each such block has its own count for each node.
 	for g := range snap.disruptionGroups {
-		for _, b := range snap.in.Idle {
-			if b.set == g.set {
-				snap.podsWaitingForNode[g] += b.waitsFor[g.node]
+		for _, block := range snap.in.Idle {
+			if block.set == g.set {
+				snap.podsWaitingForNode[g] += block.waitsFor[g.node]
 			}
 		}
 	}
@@ -129,19 +130,20 @@ func (snap *snapshot) maxSwapsObstacle(i *instance) v1alpha1.Reason {
 	var open int32
 	firstPod := ""
 	isAhead := true
-	for _, o := range snap.instances {
-		if o == i {
+	for _, other := range snap.instances {
+		if other == i {
 			isAhead = false
 		}
-		// Those that wait before this one count too: an application must not prepare for two where one may come.
-		waitsAhead := isAhead && o.status.state == v1alpha1.Waiting
-		counts := o.swapHasBegun() || waitsAhead
-		if o.op.Spec.Type != v1alpha1.SwapPods || o.op.Spec.Set != i.op.Spec.Set || o.status.state.Ended() || !counts {
+		isLiveSwapOfSet := other.op.Spec.Type == v1alpha1.SwapPods && other.op.Spec.Set == i.op.Spec.Set && !other.status.state.Ended()
+		// Swaps that wait ahead of this one count too. Otherwise an application would prepare for more swaps than may begin.
+		waitsAhead := isAhead && other.status.state == v1alpha1.Waiting
+		countsAsOpen := other.swapHasBegun() || waitsAhead
+		if !isLiveSwapOfSet || !countsAsOpen {
 			continue
 		}
 		open++
 		if firstPod == "" {
-			firstPod = o.spec.Pod
+			firstPod = other.spec.Pod
 		}
 	}
 	if open < limit {
@@ -151,7 +153,8 @@ func (snap *snapshot) maxSwapsObstacle(i *instance) v1alpha1.Reason {
 		"%d of at most %d pods of set %s are being moved (%s); waiting for a move to end", open, limit, i.op.Spec.Set, firstPod)}
 }
 
-// swapHasBegun reports whether a stage of the swap was approved and not taken back.
+// swapHasBegun reports whether a stage of the swap was approved and not revoked. Then the replacement's StatefulPod exists, or the
+// old StatefulPod has a grant of this Operation.
 func (i *instance) swapHasBegun() bool {
 	return i.replacement.statefulPod != nil || i.old.grantFor(i.op.Name) != nil
 }

@@ -70,11 +70,11 @@ func (l *ledger) neededOperation(e v1alpha1.StagedIndex) (operationKey, bool) {
 	case pod != nil && needsRestore(pod) && (pod.Spec.Revision == e.Revision || l.isReserved(v1alpha1.SwapPods, e.Index)):
 		return operationKey{kind: v1alpha1.ScaleOut, cause: v1alpha1.CauseRestore, target: v1alpha1.Target{Revision: pod.Spec.Revision, Restart: pod.Spec.Restart}}, true
 	case l.isReserved(v1alpha1.SwapPods, e.Index), pod != nil && pod.Spec.State == v1alpha1.Stopped && l.isReserved(v1alpha1.Disrupt, e.Index):
-		// It is being moved, or waits for its node: any other change comes afterwards.
+		// The pod is being swapped, or is stopped and waits for its node. Any other change comes afterwards.
 		return operationKey{}, false
 	case pod == nil || pod.Spec.State == v1alpha1.Stopped:
-		// While it is being scaled in, the StatefulPod goes first: going back is a new Operation, after it. A new pod
-		// carries the restart that was asked for last, so that it is not restarted for it.
+		// An open scale-in of the index ends first, and deletes the StatefulPod. The scale-out is a new Operation after that.
+		// The new pod gets the latest restart id, so that it is not restarted for that id.
 		return operationKey{kind: v1alpha1.ScaleOut, cause: v1alpha1.CauseEdit, target: v1alpha1.Target{Revision: e.Revision, Restart: e.Restart}},
 			!l.isReserved(v1alpha1.ScaleIn, e.Index)
 	case pod.Spec.Revision != e.Revision || pod.Spec.Restart != e.Restart:
@@ -95,8 +95,9 @@ func guardedPodNeedsNoOperation(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPo
 		return true // the workload's controller adds pods
 	}
 	anyRevisionFits := e.Revision == ""
-	podIndexLags := e.Restart != statefulpod.WantedRestart(pod)
-	return anyRevisionFits || podIndexLags
+	// A guarded pod's restart id comes from its StatefulPod, and reaches the PodIndex later.
+	entryHasStaleRestart := e.Restart != statefulpod.WantedRestart(pod)
+	return anyRevisionFits || entryHasStaleRestart
 }
 
 // needsRestore reports whether the StatefulPod's Pod was removed without a grant, and comes back only with an approval.
@@ -116,8 +117,9 @@ func deploymentCause(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
 }
 
 // nextScaleIn picks the set's next index to remove, if it is in this block; firstToRemove ranks the candidates. A set has one open
-// scale-in, unless its policy lets several pods prepare. A pod that is down may always join pods that are up, which may be
-// waiting for it to go. waitsForTurn is true if this block has a candidate whose turn has not come.
+// scale-in, unless its policy lets several pods prepare. A candidate that is down may exceed that limit, since the open scale-ins of
+// available pods may be waiting for its removal. No further scale-in opens while an open one removes a pod that is down.
+// waitsForTurn is true if this block has a candidate whose turn has not come.
 func (l *ledger) nextScaleIn() (index int32, ok, waitsForTurn bool) {
 	var nextOfSet, nextOfBlock *v1alpha1.StatefulPod
 	openCount := int32(0)
@@ -165,7 +167,9 @@ func (l *ledger) nextScaleIn() (index int32, ok, waitsForTurn bool) {
 func (l *ledger) maxScaleIns() int32 {
 	limit := int32(1)
 	for _, op := range l.ops {
-		if op.Spec.Type == v1alpha1.ScaleIn && len(op.Status.Instances) > 0 && len(op.Status.Instances[0].NeedsSince) > 0 {
+		// A scale-in has one instance.
+		isPreparing := len(op.Status.Instances) > 0 && len(op.Status.Instances[0].NeedsSince) > 0
+		if op.Spec.Type == v1alpha1.ScaleIn && isPreparing {
 			limit = max(limit, op.Status.Instances[0].MaxPreparing)
 		}
 	}
@@ -205,9 +209,11 @@ func (l *ledger) instanceAt(index int32) v1alpha1.ClaimedInstance {
 	return v1alpha1.ClaimedInstance{Index: index, Incarnation: l.highestIncarnation(index)}
 }
 
+// instanceOf returns the StatefulPod's entry for a reservation.
 func instanceOf(p *v1alpha1.StatefulPod) v1alpha1.ClaimedInstance {
 	i := v1alpha1.ClaimedInstance{Index: p.Spec.Index, Incarnation: p.Spec.Incarnation, RevisionFrom: p.Spec.Revision}
-	if !workload.OfPod(p).Creates() { // its name may be any
+	isGuarded := !workload.OfPod(p).Creates()
+	if isGuarded { // the name of a guarded pod cannot be derived from its set and index
 		i.Pod = p.Name
 	}
 	return i
@@ -228,9 +234,9 @@ func (l *ledger) highestIncarnation(index int32) int32 {
 	return highest
 }
 
-// incarnationForScaleOut returns the replacement number for a scale-out. It is that of the existing StatefulPod, or of the PVCs with the
-// index's data, unless the set does not reuse PVCs. It need not be the highest: a swap may have been called off, or have kept the
-// old PVCs.
+// incarnationForScaleOut returns the replacement number for a scale-out. An existing StatefulPod keeps its number. Otherwise, a set that
+// does not reuse PVCs gets an unused number, and any other set gets the number of the PVCs with the index's data. That number need not be
+// the highest: a swap may have been called off, or have kept the old PVCs.
 func (l *ledger) incarnationForScaleOut(index int32) int32 {
 	pvcs := l.leftovers[index]
 	switch {

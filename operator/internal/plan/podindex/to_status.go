@@ -37,8 +37,10 @@ func (l *ledger) toStatus() v1alpha1.PodIndexStatus {
 	return s
 }
 
-// postponedUntil returns until when a status that only has a newer observedGeneration may wait; zero if it may not.
-// A drained pod's maintenance request leaves the spec when the Pod is gone. The ledger is written anyway once the pod is back.
+// postponedUntil returns the time until which the status write may be delayed, or zero for no delay. The write is delayed only if
+// nothing but observedGeneration changes, and a disruption has been in flight for less than statefulpod.UsualMove.
+// This saves a write: a drained pod's maintenance request is removed from the spec when the Pod is gone, which raises the generation.
+// The status is written anyway once the pod is back.
 func (l *ledger) postponedUntil(next v1alpha1.PodIndexStatus) time.Time {
 	stored := l.in.Index.Status
 	next.ObservedGeneration = stored.ObservedGeneration

@@ -29,7 +29,9 @@ func isAdoptable(in Input) bool {
 // planAdoption plans to adopt the Pod. Adoption starts no Pod, so spec.restore does not apply. An add stage still needs its
 // approval: a StatefulPod whose grant is not acted on may be deleted, and its Pod would be deleted with it.
 func planAdoption(in Input, p *Plan) {
-	if recreationNeedsApproval(in.StatefulPod) || authorizeCreation(in, p) {
+	// authorizeCreation rejects a lost Pod under spec.restore. No add stage is open in that case, so the Pod is adopted without it.
+	onlyRestoreNeedsApproval := recreationNeedsApproval(in.StatefulPod)
+	if onlyRestoreNeedsApproval || authorizeCreation(in, p) {
 		p.Verb = AdoptPod
 		p.Pod = withOwnerReference(in)
 	}

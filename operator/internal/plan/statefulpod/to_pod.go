@@ -90,7 +90,9 @@ func hasStartedWithParameters(spod *v1alpha1.StatefulPod) bool {
 // withoutParameters returns a copy of the Pod without its start parameters, so that a restarted container does not see them again.
 // It returns nil if the Pod has none, or has not started yet.
 func withoutParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod, a Availability) *corev1.Pod {
-	if !hasStartedWithParameters(spod) && (!a.Ready || EvidenceOf(spod, pod) != Acted) {
+	// The status records the start one write later, so a ready Pod of the grant counts too.
+	hasStarted := hasStartedWithParameters(spod) || (a.Ready && EvidenceOf(spod, pod) == Acted)
+	if !hasStarted {
 		return nil
 	}
 	var next *corev1.Pod
@@ -123,7 +125,8 @@ func withStatefulSetLabels(spod *v1alpha1.StatefulPod, pod *corev1.Pod) *corev1.
 	return next
 }
 
-// hasHostnameOf reports whether the Pod has the StatefulPod's hostname, or would have it if its template named none.
+// hasHostnameOf reports whether the Pod has the StatefulPod's hostname. A template may set another hostname, if the StatefulPod
+// has a subdomain (see setNames). The Pod's pod name label is then compared instead.
 func hasHostnameOf(spod *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
 	hostname := hostnameOf(spod)
 	if pod.Spec.Hostname == hostname {

@@ -72,7 +72,7 @@ func toStatus(in Input, p *Plan) {
 	setEnded(in, p, a, &next)
 	setConditions(in, p, pod, a, &next)
 	p.Status = next
-	requeueAfter(p, a.In)
+	requeueAfter(p, a.In) // when the Pod will have been ready for long enough to be available
 	if reflect.DeepEqual(old, next) {
 		return
 	}
@@ -103,13 +103,14 @@ func setGrantProgress(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.
 		return
 	}
 	if g.Stage == v1alpha1.StageRelease {
-		exist, undeleted := pvcsToDelete(in)
-		keepsPVCs := in.Retained && len(exist) > 0
-		if in.Pod != nil || len(undeleted) > 0 || keepsPVCs {
+		// A release is acted on once the Pod is gone and all PVCs are terminating. It is finished once the PVCs are gone.
+		existing, notTerminating := pvcsToDelete(in)
+		keepsPVCs := in.Retained && len(existing) > 0
+		if in.Pod != nil || len(notTerminating) > 0 || keepsPVCs {
 			return
 		}
 		next.Acted = g.Decision
-		if len(exist) == 0 {
+		if len(existing) == 0 {
 			next.Finished = g.Decision
 		}
 		return
@@ -126,7 +127,8 @@ func setGrantProgress(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.
 	}
 }
 
-// grantIsFulfilled reports whether the Pod has reached the state that the grant leads to.
+// grantIsFulfilled reports whether the Pod has reached the state that the grant leads to. A drain needs the readiness gate of the
+// approved Pod to be false. Other stages need an available Pod, so a remove grant stays open while the StatefulPod is Stopped.
 func grantIsFulfilled(spod *v1alpha1.StatefulPod, pod *corev1.Pod, a Availability) bool {
 	if g := spod.Spec.Grant; g.Stage == v1alpha1.StageDrain {
 		return pod != nil && string(pod.UID) == g.PodUID && changedAsGranted(spod, pod)
@@ -182,15 +184,15 @@ func statusWriteDelay(in Input, p *Plan, pod *corev1.Pod, old, next v1alpha1.Sta
 	}
 	switch {
 	case pod == nil && in.StatefulPod.Spec.State == v1alpha1.Stopped && in.StatefulPod.Spec.Grant.Type == v1alpha1.Disrupt:
-		return 0 // it waits for its node, perhaps for hours
+		return 0 // the pod waits for its node, perhaps for hours
 	case pod == nil && p.Verb == Nothing && old.Available && len(in.StatefulPod.Spec.TakenDownAt) > 0:
-		// Another controller has to create the Pod, and the API server may refuse that.
+		// The guarded workload's controller has to create the Pod, and the API server may refuse that.
 		began = slices.MaxFunc(in.StatefulPod.Spec.TakenDownAt, func(a, b metav1.MicroTime) int { return a.Compare(b.Time) }).Time
 		return began.Add(stopDelay).Sub(in.Now)
 	case pod == nil:
 		return statusDelay
 	case DeletesPVCs(in.StatefulPod):
-		return 0 // another controller has recreated the Pod, and the step ends only once the status names it
+		return 0 // the guarded workload's controller has recreated the Pod, and the step ends only once the status names it
 	case pod.DeletionTimestamp != nil:
 		began = pod.DeletionTimestamp.Add(-gracePeriodOf(pod))
 		return began.Add(stopDelay).Sub(in.Now)

@@ -156,7 +156,7 @@ func (p *planner) advanceState(d *drain) {
 		p.enterState(d, Leaving)
 		d.next.Agreed = true
 	case d.next.State == Leaving && !d.next.Agreed && len(d.applications) > 1 && p.hasPodThatStaysDown(d):
-		// The other nodes have closed since, or some pods were not seen before.
+		// Since the node got its ticket, the other nodes have stopped taking pods, or further pods have been seen on it.
 		p.enterState(d, Asking)
 	case d.next.State == Asking && p.approvalTimedOut(d):
 		p.enterState(d, Waiting)
@@ -212,7 +212,8 @@ func laterOf(a, b time.Time) time.Time {
 	return b
 }
 
-// reserveCaps counts a node with a ticket against the caps.
+// reserveCaps counts the pods of a node with a ticket against the caps: those that still have to leave, and those that have left
+// and are on no other node yet. It also records the node for its caps, zone and applications, for nodeToWaitFor.
 func (p *planner) reserveCaps(d *drain) {
 	need := demandOf(slices.Concat(d.due, d.gone))
 	p.used.addAll(need)
@@ -225,8 +226,9 @@ func (p *planner) reserveCaps(d *drain) {
 	}
 }
 
-// giveTickets gives tickets to the waiting nodes that fit. Nodes whose pods could leave at once come first. The others get theirs in a
-// second pass, so that their policies are asked and can give a reason.
+// giveTickets gives tickets to the waiting nodes. A node without a pod that stays down gets one at once. Any other node gets one only if
+// it has no node to wait for: in the first pass if its pods could leave at once, and otherwise in the second pass, so that its policies
+// are asked and can give a reason.
 // A node gets none if all its applications block it, or if one does and a pod would stay down.
 func (p *planner) giveTickets(waiting []*drain) {
 	waiting = slices.DeleteFunc(waiting, func(d *drain) bool {
@@ -258,7 +260,7 @@ func (d *drain) allApplicationsBlock() bool {
 	return !slices.ContainsFunc(d.applications, func(a *applicationOnNode) bool { return !a.blocksNode() })
 }
 
-// hasPodThatStaysDown reports whether one of the due pods may have to wait for a node to open.
+// hasPodThatStaysDown reports whether a pod that still has to leave may find no other node that takes it now.
 func (p *planner) hasPodThatStaysDown(d *drain) bool {
 	return slices.ContainsFunc(d.due, func(m *member) bool { return p.Pool.staysDown(m, d.node, nil) })
 }
@@ -275,7 +277,8 @@ func (p *planner) nodeToWaitFor(d *drain) string {
 			nodes = append(nodes, other)
 		}
 	}
-	// More pods than a cap allows can leave only for another node, and one of its zone may be about to open.
+	// If the node has more pods than a cap allows, they can only leave by moving to another node. A node of the same zone that has a
+	// ticket may soon take pods again, so this node waits for it.
 	if other := p.zones[d.zoneName()]; other != "" && need.exceedsACap() {
 		nodes = append(nodes, other)
 	}
@@ -326,10 +329,12 @@ func (p *planner) listLeavingPods(plan *Plan, d *drain) {
 		step := decisiveStep(p.waitingSteps[keyOf(m)])
 		if step != nil && !step.waitsForTurn() {
 			leaving.BlockingPod = step.BlockingPod
-			// Near a deadline a blocking pod is listed at once: half of the time may be over in a minute.
+			// Near a deadline a blocking pod is listed at once. The alert AssentNodeDeadline fires after half of the drainer's
+			// time, which may be only a minute.
 			application := &applicationOnNode{applicationCap: m.set.applicationCap, blocker: step}
 			isWorthListing := !d.next.HasTicket() || IsNear(d.deadlineTime(), p.in.Now) || p.holdTimedOut(application, step.since)
-			if isWorthListing && step.systemCode != acmrequest.CodeNodeDenied && !isListed[m.set.applicationCap] && len(d.next.Holders) < maxHolders {
+			waitsForDeniedPod := step.systemCode == acmrequest.CodeNodeDenied // the denied pod is the cause, not this one
+			if isWorthListing && !waitsForDeniedPod && !isListed[m.set.applicationCap] && len(d.next.Holders) < maxHolders {
 				isListed[m.set.applicationCap] = true
 				d.next.Holders = append(d.next.Holders, step.BlockingPod)
 			}

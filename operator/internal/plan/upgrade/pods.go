@@ -56,22 +56,23 @@ func (m *Member) addOwnersOn(node string, pods []Pod) {
 	}
 }
 
-// isOrphaned reports whether the pod is still bound to the member's deleted predecessor.
+// isOrphaned reports whether the pod is still bound to the deleted node that the member's node has replaced.
 func (m *Member) isOrphaned(pod Pod) bool { return m.Predecessor != "" && pod.Node == m.Predecessor }
 
-// missingPods returns the pods that stand in for those that left the member's node, and are not back yet.
-// A pod that was not Ready before only has to get past Pending.
+// missingPods returns the pods that the upgrade still waits for, among those whose controller had a pod on the member's node.
+// Such a pod has to become Ready. If none of the controller's pods on that node was Ready, it only has to get past Pending.
+// A pod that is still bound to the deleted node always counts as missing.
 func (m *Member) missingPods(pods []Pod) (missing []Pod) {
 	if len(m.Owners) == 0 {
 		return nil
 	}
 	for _, pod := range pods {
-		wasReady, moved := m.Owners[pod.Owner]
-		if moved && m.isOrphaned(pod) {
+		wasReady, ownerWasOnNode := m.Owners[pod.Owner]
+		if ownerWasOnNode && m.isOrphaned(pod) {
 			missing = append(missing, pod)
 			continue
 		}
-		if !moved || pod.Ready || pod.Terminating || slices.Contains(m.UnreadyBefore, pod.UID) {
+		if !ownerWasOnNode || pod.Ready || pod.Terminating || slices.Contains(m.UnreadyBefore, pod.UID) {
 			continue
 		}
 		if pod.Pending || wasReady {
