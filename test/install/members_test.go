@@ -33,7 +33,7 @@ func TestMembers(t *testing.T) {
 		acm := startACM(t, cp, address, bundles)
 		tell(t, cp, c, map[string]func(*tenant){
 			"password": findsThePassword, "advice": saysWhatToWrite, "outside": namesOutsiders, "actions": actsWithoutAgents, "page": followsGuardPage,
-			"selected": asksSelectedPods, "drainable": warnsBeforeADrain,
+			"selected": asksSelectedPods, "drainable": warnsBeforeADrain, "readme": showsReadmeDrain,
 		})
 		require.NotContains(t, operator.log.String()+acm.log.String(), podPassword)
 	})
