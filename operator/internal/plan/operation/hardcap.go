@@ -183,7 +183,8 @@ func (snap *snapshot) isCapExempt(i *instance, down bool) bool {
 	return down && snap.hasNothingToLose(i.statefulPod())
 }
 
-// freesQuotaForOthers reports whether all other pods that are down wait for quota. They cannot come back before this scale-in frees some.
+// freesQuotaForOthers reports whether other pods are down, and all of them wait for room in a ResourceQuota. They cannot come back before
+// this scale-in frees some.
 func (snap *snapshot) freesQuotaForOthers(i *instance) bool {
 	found := false
 	for key := range snap.caps.application.unavailable {
@@ -217,7 +218,8 @@ func (snap *snapshot) whyCapFull(i *instance, stage v1alpha1.Stage, down bool) s
 	return why
 }
 
-// capsFull reports whether the request asks about steps, the caps allow none of them, and no approval waits to be recorded.
+// capsFull reports whether the request asks about steps, the caps allow none of them, and no approval waits for a later plan to record it.
+// A step counts as allowed if it costs no availability, or if its pod is down.
 func (snap *snapshot) capsFull(p *Plan) bool {
 	for _, i := range snap.instances {
 		if !i.inRequest {
@@ -236,7 +238,7 @@ func (snap *snapshot) capsFull(p *Plan) bool {
 }
 
 // whyGrantOvertaken returns why the instance's pending grant may no longer be acted on, or "" if it may. A grant is overtaken
-// when other pods have gone down since it was approved.
+// when other pods have gone down since it was approved. For the grant of a rebuild, see also whyRebuildGrantOvertaken.
 func (snap *snapshot) whyGrantOvertaken(i *instance) string {
 	if why := snap.whyRebuildGrantOvertaken(i); why != "" {
 		return why

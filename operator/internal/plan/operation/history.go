@@ -38,7 +38,7 @@ func (snap *snapshot) preserveHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
 	if !slices.ContainsFunc(s.Spec.TakenDownAt, snap.isWithinHistory) || slices.ContainsFunc(set.Status.RemovedPods, isCopy) {
 		return true
 	}
-	// A plan writes each set at most once. If it writes this one already, a later plan makes the copy.
+	// A plan adds at most one entry to a set's removedPods, since a second write of the set would conflict. A later plan adds the next.
 	setIsWritten := slices.ContainsFunc(p.Sets, func(write SetWrite) bool { return write.Set.Name == set.Name })
 	if !setIsWritten {
 		set = set.DeepCopy()

@@ -81,15 +81,16 @@ func restoresSwapReplacement(i *instance, current *lock) bool {
 }
 
 // mayOverwriteGrant reports whether an instance may overwrite the StatefulPod's grant. The grant must be the instance's own, or
-// yield to it, or belong to an instance whose end is recorded. Until that record, the grant is the only evidence.
+// yield to it, or belong to an instance whose end is recorded. Until that record, the grant is the only evidence. The grant of a deleted
+// Operation may be overwritten too, and so may the finished grant of a swap's replacement: the lock is on the old StatefulPod.
 func (snap *snapshot) mayOverwriteGrant(s *v1alpha1.StatefulPod, by *instance) bool {
 	g := s.Spec.Grant
 	if g == nil {
 		return true
 	}
 	if i := snap.instanceOf(g.Operation, s.Name); i != nil {
-		lockElsewhere := i.old.statefulPod != s && !statefulpod.HasOpenGrant(s)
-		return i == by || lockElsewhere || i.storedStatus.State.Ended() || snap.yieldsLockTo(i, by)
+		isFinishedReplacement := i.old.statefulPod != s && !statefulpod.HasOpenGrant(s)
+		return i == by || isFinishedReplacement || i.storedStatus.State.Ended() || snap.yieldsLockTo(i, by)
 	}
 	return snap.in.OperationsGone[g.Operation]
 }

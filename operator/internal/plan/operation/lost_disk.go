@@ -60,7 +60,8 @@ func (snap *snapshot) anotherPodStaysUp(i *instance) bool {
 	return false
 }
 
-// mayUpdateOnLocalDisk reports whether an update may delete a guarded Pod whose node is about to go, before anybody has evicted it.
+// mayUpdateOnLocalDisk reports whether an update is open, and any guarded pod has a local disk. The plan then needs the Nodes:
+// the update could delete a Pod whose node is about to be removed, before anybody has evicted it.
 func mayUpdateOnLocalDisk(in Input) bool {
 	isOpenUpdate := func(op v1alpha1.Operation) bool {
 		return op.Spec.Type == v1alpha1.Deployment && op.Status.CompletedAt == nil

@@ -65,7 +65,8 @@ func (snap *snapshot) movesToOtherNode(i *instance) bool {
 	return false
 }
 
-// leaveRequestedAt returns when the pod was asked to leave its node. A rollout may have begun long before the drain.
+// leaveRequestedAt returns when the pod was asked to leave its node: the creation time of its Operation, or of its disruption if that is
+// later. A rollout may have begun long before the drain.
 func (snap *snapshot) leaveRequestedAt(i *instance) time.Time {
 	at := i.op.CreationTimestamp.Time
 	for _, o := range snap.disruptionGroups[nodeGroup{i.op.Spec.Set, i.old.pod.Spec.NodeName}] {

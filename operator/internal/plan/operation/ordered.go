@@ -36,7 +36,11 @@ func (snap *snapshot) lowerIndexObstacle(i *instance) v1alpha1.Reason {
 func (snap *snapshot) kubernetesWouldWait(i *instance) bool {
 	s := i.statefulPod()
 	isRollout := i.op.Spec.Type == v1alpha1.Deployment && s != nil && workload.FactsOf(i.set).Kind == "StatefulSet"
-	if !isRollout || snap.leavesNode(i) || statefulpod.WantedRestart(s) != s.Spec.Restart { // an eviction or a delete would stop it
+	if !isRollout {
+		return false
+	}
+	deleteIsRequested := statefulpod.WantedRestart(s) != s.Spec.Restart
+	if snap.leavesNode(i) || deleteIsRequested { // the eviction or the delete would stop the pod
 		return false
 	}
 	if i.set.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement {

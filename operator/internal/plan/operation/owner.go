@@ -26,11 +26,12 @@ func (snap *snapshot) vetoObstacle(i *instance) v1alpha1.Reason {
 func (snap *snapshot) outdatedDeleteObstacle(i *instance) v1alpha1.Reason {
 	s := i.statefulPod()
 	pod := i.currentPod()
-	if s == nil || pod == nil || i.op.Spec.Type != v1alpha1.Deployment || s.Annotations[v1alpha1.AnnotationDeletionWish] != string(pod.UID) {
+	deleteWasRefused := s != nil && pod != nil && s.Annotations[v1alpha1.AnnotationDeletionWish] == string(pod.UID)
+	if i.op.Spec.Type != v1alpha1.Deployment || !deleteWasRefused {
 		return v1alpha1.Reason{}
 	}
-	rolls := workload.Of(i.set).RollsOut(i.set, i.spec.Index) && i.op.Spec.Target.Revision != s.Spec.Revision
-	if rolls || snap.leavesNode(i) || snap.isForced(i) || snap.isDown(s) || !snap.othersChangedSinceDelete(s) {
+	isRollout := workload.Of(i.set).RollsOut(i.set, i.spec.Index) && i.op.Spec.Target.Revision != s.Spec.Revision
+	if isRollout || snap.leavesNode(i) || snap.isForced(i) || snap.isDown(s) || !snap.othersChangedSinceDelete(s) {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: "another pod has changed since the delete of this pod was refused; retry the delete"}
@@ -48,7 +49,7 @@ func (snap *snapshot) othersChangedSinceDelete(s *v1alpha1.StatefulPod) bool {
 			}
 		}
 	}
-	// An earlier release has recorded nothing, and of a large application not all pods are read.
+	// No comparison is possible if an earlier release has recorded no hash, or if the Pods of idle blocks were not read.
 	recordedHash := s.Annotations[v1alpha1.AnnotationDeletionWishAmong]
 	if recordedHash == "" || len(snap.in.Idle) > 0 {
 		return false

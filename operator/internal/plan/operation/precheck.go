@@ -18,7 +18,7 @@ import (
 // handoverTimeout is how long a swap's replacement waits for a handover. Nobody may be there to carry it out.
 const handoverTimeout = 30 * time.Second
 
-// precheckEnded reports whether a last decision says that the instance's precheck is over.
+// precheckEnded reports whether the instance's precheck is over: a last decision records that, or a swap no longer awaits its handover.
 func (snap *snapshot) precheckEnded(i *instance) bool {
 	old := snap.in.LastDecisions[Ref{i.op.Name, i.spec.Pod}]
 	if old.Prechecked || snap.in.LastDecisions[Ref{i.op.Name, i.replacementName()}].Prechecked {
@@ -28,7 +28,8 @@ func (snap *snapshot) precheckEnded(i *instance) bool {
 	return aboutHandover && !awaitsHandover(old, snap.in.Now)
 }
 
-// awaitsHandover reports whether the policy has named a need, or may still do so.
+// awaitsHandover reports whether the policy has named a need, or may still do so. A denial, a full cap and handoverTimeout each end
+// the wait, even if there is a need.
 func awaitsHandover(last LastDecision, now time.Time) bool {
 	timedOut := !last.WaitingSince.IsZero() && now.Sub(last.WaitingSince) >= handoverTimeout
 	switch {
@@ -56,16 +57,16 @@ func (snap *snapshot) inPrecheck(i *instance) bool {
 	return i.inHandoverPrecheck() || (snap.losesDisk(i) && !snap.askedAsDiskLoss(i))
 }
 
-// endPrecheck moves the instance on to the request whose approval counts. The precheck's own approval lasts until the deadline.
-func (snap *snapshot) endPrecheck(i *instance, deadline time.Time) {
+// endPrecheck moves the instance on to the request whose approval counts. It notes when the precheck's own approval expires.
+func (snap *snapshot) endPrecheck(i *instance, approvalExpires time.Time) {
 	i.prechecked = true
 	snap.deriveStatus(i)
 	i.lastDecision = systemDeferral(i.lastDecision, reasonOf(acmrequest.CodeNotAsked))
-	i.lastDecision.PrecheckExpires = deadline
+	i.lastDecision.PrecheckExpires = approvalExpires
 }
 
-// precheckExpired reports whether the loss of a disk has waited for longer than the step's own approval lasts. A window for
-// disruptions may have closed meanwhile.
+// precheckExpired reports whether the approval of the precheck has expired while the request about the loss of the disk was waiting.
+// A window for disruptions may have closed meanwhile.
 func (snap *snapshot) precheckExpired(i *instance) bool {
 	return snap.askedAsDiskLoss(i) && !snap.in.Now.Before(i.lastDecision.PrecheckExpires)
 }

@@ -68,12 +68,13 @@ func (snap *snapshot) concernsActions(before, next *v1alpha1.OperationStatus) bo
 	if len(before.Instances) != len(next.Instances) { // no status is stored yet
 		return slices.ContainsFunc(next.Instances, func(s v1alpha1.InstanceStatus) bool { return len(s.NeedsSince) > 0 })
 	}
-	return !slices.EqualFunc(before.Instances, next.Instances, func(a, b v1alpha1.InstanceStatus) bool {
+	samePreparation := func(a, b v1alpha1.InstanceStatus) bool {
 		if len(a.NeedsSince) != len(b.NeedsSince) {
 			return false
 		}
-		return len(b.NeedsSince) == 0 || samePreconditions(a.Needs, b.Needs)
-	})
+		return len(b.NeedsSince) == 0 || sameNeeds(a.Needs, b.Needs)
+	}
+	return !slices.EqualFunc(before.Instances, next.Instances, samePreparation)
 }
 
 // preparationDiffers reports whether needsSince or maxPreparing has changed. The CRD of an earlier release drops needsSince, so its
@@ -155,8 +156,8 @@ func (snap *snapshot) preparingPods() (list []*acmv1.Preparing) {
 // call, or an undo that has to come before it.
 func (snap *snapshot) reasonsOf(i *instance) []v1alpha1.Reason {
 	last := i.lastDecision
-	concernsActions := len(last.NeedsSince) > 0 || last.needsAreWithheld()
-	if i.status.state != v1alpha1.Waiting || !concernsActions {
+	mayWaitForAction := len(last.NeedsSince) > 0 || last.needsAreWithheld()
+	if i.status.state != v1alpha1.Waiting || !mayWaitForAction {
 		return last.Reasons
 	}
 	for _, r := range snap.actionRecords() {

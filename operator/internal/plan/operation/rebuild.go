@@ -25,7 +25,8 @@ const rebuildRetry = 5 * time.Second
 // isRebuild reports whether the instance belongs to the Operation of a rebuild.
 func (i *instance) isRebuild() bool { return i.op.Spec.Cause == v1alpha1.CauseRebuild }
 
-// advancesRebuild reports whether the step goes forward with a rebuild, or would once that is prepared.
+// advancesRebuild reports whether the step goes forward with a rebuild, or would once that is prepared. That is the step of a rebuild that
+// is not canceled. It is also a drain or an update that loses a local disk, if the pod has such a rebuild or the team's consent to one.
 func (snap *snapshot) advancesRebuild(i *instance) bool {
 	s := i.old.statefulPod
 	r := statefulpod.ActiveRebuild(s)
@@ -52,7 +53,8 @@ func (snap *snapshot) askedCause(i *instance) string {
 	return i.op.Spec.Cause
 }
 
-// rebuildNeedsRemoval reports whether the rebuild's next stage deletes the Pod under an approval.
+// rebuildNeedsRemoval reports whether the rebuild's next stage deletes the Pod under an approval. That is so for a rebuild that has
+// deleted no PVC and is not canceled, and for an interrupted one, canceled or not.
 func rebuildNeedsRemoval(s *v1alpha1.StatefulPod) bool {
 	if statefulpod.ActiveRebuild(s) == nil {
 		return false
@@ -171,7 +173,8 @@ func (snap *snapshot) whyNoFurtherRebuild(i *instance) string {
 	if last == nil || !strings.HasPrefix(last.ID, string(i.old.pod.UID)+"/") {
 		return ""
 	}
-	if last.Request == last.ID {
+	canceledByRequest := last.Request == last.ID
+	if canceledByRequest {
 		return "somebody has canceled its rebuild; call the drain off, or run kubectl assent rebuild for it"
 	}
 	return statefulpod.RebuildStatus(s).Problem

@@ -192,7 +192,8 @@ func (snap *snapshot) volumeReleaseObstacle(i *instance) v1alpha1.Reason {
 	return v1alpha1.Reason{}
 }
 
-// whyRebuildGrantOvertaken returns why a grant that is not acted on may delete no PVC anymore. It is empty if it still may.
+// whyRebuildGrantOvertaken returns why the open grant of a rebuild may no longer be acted on, so that it deletes no PVC. It returns ""
+// if the grant is still valid, or if there is none. It does not check whether the grant was acted on already.
 func (snap *snapshot) whyRebuildGrantOvertaken(i *instance) string {
 	g := i.old.grantFor(i.op.Name)
 	if g == nil || i.status.todo != todoNothing || !statefulpod.HasRebuildGrant(i.old.statefulPod) {
@@ -202,7 +203,7 @@ func (snap *snapshot) whyRebuildGrantOvertaken(i *instance) string {
 	switch {
 	case r == nil || r.ID != g.Rebuild || (r.Canceled && !i.isRebuild()):
 		return defaultMessages[acmrequest.CodeStateChanged]
-	case r.Canceled:
+	case r.Canceled: // the grant is for the rollback
 		return ""
 	}
 	return cmp.Or(snap.finalRebuildObstacle(i), snap.otherMembersObstacle(i)).Message

@@ -42,7 +42,7 @@ type snapshot struct {
 	approvals map[string]*approval.Tracked
 	// revisions by name, those that matter.
 	revisions map[string]*v1alpha1.Revision
-	// instances of the open Operations in order, by each pod that they are about, and by Operation.
+	// instances are those of the open Operations, sorted by the Operation's name. byRef has a swap under the names of both its pods.
 	instances   []*instance
 	byRef       map[Ref]*instance
 	byOperation map[string][]*instance
@@ -51,7 +51,7 @@ type snapshot struct {
 	// disruptionGroups are the disruptions of each set and node. deniedByNode has, by node, an instance that may not leave it.
 	disruptionGroups map[nodeGroup][]*instance
 	deniedByNode     map[string]*instance
-	// podsWaitingForNode counts the pods of such a group that come back nowhere else, whether or not they are to leave yet.
+	// podsWaitingForNode counts the pods of such a group that can run on no other node, whether or not they are to leave yet.
 	podsWaitingForNode map[nodeGroup]int32
 	caps               *caps
 	// nodes by name, while NeedsNodes. drainedNodes caches more about those that pods are to leave.
@@ -59,7 +59,7 @@ type snapshot struct {
 	drainedNodes map[string]*drainedNode
 	// line is nil where nodes take no turns.
 	line *turn.Line
-	// refreshAt are the times at which an outdated status is worth a write.
+	// refreshAt are the times at which to reconcile again, because an outdated status is then worth a write.
 	refreshAt []time.Time
 	// growingPods counts, by set, the StatefulPods whose PVCs grow.
 	growingPods map[string]int32

@@ -7,24 +7,24 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// Successors returns one StatefulPod for each target Revision of the open updates, as it would be after the update. The controller
-// creates their Pods in a dry run before any pod is taken down for that Revision.
+// Successors returns, for each target Revision of the open updates, one StatefulPod that is still to be updated, as it would be afterwards.
+// The controller creates their Pods in a dry run before any pod is taken down for that Revision.
 func Successors(in Input) map[string]*v1alpha1.StatefulPod {
-	wanted := map[string]*v1alpha1.StatefulPod{}
-	waits := map[string]v1alpha1.Target{}
+	byRevision := map[string]*v1alpha1.StatefulPod{}
+	targetByPod := map[string]v1alpha1.Target{}
 	for o := range in.Operations {
 		op := &in.Operations[o]
 		if op.Spec.Type != v1alpha1.Deployment || op.Ended() {
 			continue
 		}
 		for _, i := range op.Spec.Instances {
-			waits[i.Pod] = op.Spec.Target
+			targetByPod[i.Pod] = op.Spec.Target
 		}
 	}
 	for i := range in.StatefulPods {
 		s := &in.StatefulPods[i]
-		target, ok := waits[s.Name]
-		if !ok || wanted[target.Revision] != nil {
+		target, ok := targetByPod[s.Name]
+		if !ok || byRevision[target.Revision] != nil {
 			continue
 		}
 		if s.Spec.Revision == target.Revision && s.Spec.Restart == target.Restart {
@@ -33,9 +33,9 @@ func Successors(in Input) map[string]*v1alpha1.StatefulPod {
 		next := s.DeepCopy()
 		next.Spec.Revision = target.Revision
 		next.Spec.Restart = target.Restart
-		wanted[target.Revision] = next
+		byRevision[target.Revision] = next
 	}
-	return wanted
+	return byRevision
 }
 
 // refusedPodObstacle blocks an update while the API server would reject the new Pod.

@@ -95,8 +95,8 @@ func unlockedSwapStatus(v view) status {
 	return v.waitForReplacementStage(v1alpha1.StageAdd)
 }
 
-// replacementIsBeingAdded reports whether the replacement has an open grant. Without the lock of the same decision, a former leader wrote it
-// after its lock was taken back. That grant ends first.
+// replacementIsBeingAdded reports whether the replacement has this swap's open grant for the stage add. If the old StatefulPod has no lock of
+// the same decision, a former leader wrote that grant after its lock was reverted. That grant has to end before the swap goes on.
 func (v *view) replacementIsBeingAdded() bool {
 	g := v.replacement.grantFor(v.operation)
 	return g != nil && g.Stage == v1alpha1.StageAdd && statefulpod.HasOpenGrant(v.replacement.statefulPod)

@@ -49,7 +49,8 @@ func (snap *snapshot) planAdjustments(p *Plan) {
 	}
 }
 
-// resumeChanges returns, by StatefulPod, the changes that restart the pods which were stopped for their node's maintenance.
+// resumeChanges returns, by StatefulPod, the changes that restart the pods which were stopped for their node's maintenance,
+// by a disruption or by a swap that is called off.
 func (snap *snapshot) resumeChanges() map[string]*change {
 	changes := map[string]*change{}
 	for _, i := range snap.instances {

@@ -16,7 +16,8 @@ import (
 // approvals stay in memory meanwhile.
 const maxPending = 100
 
-// planGrants plans to record each received approval once, if it still fits the state that was read.
+// planGrants plans to record each received approval once, if it still fits the state that was read. An approval becomes a grant, except
+// that the stage release of a rebuild becomes an adjustment. It also plans to write the replacement of each swap that has its lock.
 func (snap *snapshot) planGrants(p *Plan) {
 	pending := 0
 	for _, i := range snap.instances {
@@ -43,7 +44,7 @@ func (snap *snapshot) planGrants(p *Plan) {
 			p.Void = append(p.Void, tracked.Decision)
 			continue
 		}
-		if snap.postponeApproval(p, inst, tracked) {
+		if snap.voidOrKeepApproval(p, inst, tracked) {
 			continue
 		}
 		if inst.isRebuild() && tracked.Stage == v1alpha1.StageRelease {
@@ -72,9 +73,9 @@ func (snap *snapshot) receivedApprovals() []approval.Tracked {
 	return received
 }
 
-// postponeApproval reports whether the approval cannot be recorded now. It then voids the approval, or keeps it for a later reconcile.
-// The approval of a precheck is always voided, and ends that precheck.
-func (snap *snapshot) postponeApproval(p *Plan, i *instance, tracked *approval.Tracked) bool {
+// voidOrKeepApproval voids an approval that cannot be recorded now, or keeps it for a later reconcile, and reports whether it did either.
+// The approval of a precheck is always voided, and ends that precheck. An approval that comes after its precheck has expired is voided too.
+func (snap *snapshot) voidOrKeepApproval(p *Plan, i *instance, tracked *approval.Tracked) bool {
 	if snap.inPrecheck(i) && tracked.Type == snap.askedType(i) {
 		snap.endPrecheck(i, tracked.Deadline)
 		p.Void = append(p.Void, tracked.Decision)

@@ -29,17 +29,17 @@ type Block struct {
 	// wanted are its indices, each with one pod.
 	wanted []indexrange.Range
 	pods   int
-	// newest is the Pod that changed last, and digest changes with the UID of any.
+	// newest is the Pod that changed last. digest is a hash of the UIDs of all its Pods.
 	newest *acmv1.PodVersion
 	digest uint64
 	// takenDown is its part of the history, ascending.
 	takenDown []int64
-	// waitsFor counts, by node, the pods that come back nowhere else.
+	// waitsFor counts, by node, the pods that can run on no other node.
 	waitsFor map[string]int32
-	// operations are the live ones, with so many steps that wait.
+	// operations are the block's live Operations. waiting counts their steps that wait, for a cap or a pause.
 	operations []*acmv1.OperationSummary
 	waiting    int
-	// backlog are the steps that wait for a cap: their number, and since when the first has waited.
+	// backlog lists the steps that wait for a cap; see isQueued. queued counts them, and since is when the first began to wait.
 	backlog *acmv1.Backlog
 	queued  int
 	since   time.Time
@@ -273,9 +273,10 @@ func (snap *snapshot) wakeBlocksForQueue(p *Plan, set string) {
 			}
 		}
 	}
+	noAskedStepIsQueued := asked > 0 && queued == 0
 	slices.SortFunc(queuedBlocks, func(a, b *Block) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.number, a.number)) })
 	for _, b := range queuedBlocks {
-		if queuedInAwakeBlocks > int(snap.maxUnavailable(set)) && (queued > 0 || asked == 0) {
+		if queuedInAwakeBlocks > int(snap.maxUnavailable(set)) && !noAskedStepIsQueued {
 			return
 		}
 		delete(p.Idle, b.name)

@@ -19,7 +19,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// obstacleCodes are the codes that say why the ACM was not asked. They are outdated as soon as it is asked.
+// obstacleCodes are the codes of the obstacles that are outdated as soon as the ACM is asked. Not every obstacle is listed.
 var obstacleCodes = map[string]bool{
 	acmrequest.CodeConflict: true, acmrequest.CodePaused: true, acmrequest.CodePodBusy: true, acmrequest.CodePodRefused: true, acmrequest.CodeNoPlace: true,
 	acmrequest.CodeNodeTurn: true,
@@ -39,18 +39,23 @@ func (snap *snapshot) assignReasons(p *Plan) {
 			continue
 		}
 		why := snap.firstObstacle(i)
+		isScaleOut := i.op.Spec.Type == v1alpha1.ScaleOut
+		isDesired := i.desiredChange == changeDesired || i.swapContinues()
+		lacksObjects := i.set == nil || (i.old.statefulPod == nil && !isScaleOut)
+		asksForNewPod := isScaleOut && !hasApproval[i.ref]
+		policyIsDeleted := why.Code == acmrequest.CodeNoBundle // that also ends a denial
 		switch {
-		case state == v1alpha1.Waiting && why.Code != "", why.Code == acmrequest.CodeNoBundle: // a denial goes with its Policy
+		case state == v1alpha1.Waiting && why.Code != "", policyIsDeleted:
 			i.status.state = v1alpha1.Waiting
 			i.lastDecision = systemDeferral(i.lastDecision, why)
 		case i.status.todo != todoNothing:
 			i.lastDecision = systemDeferral(i.lastDecision, v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "the step is canceled; its preparation is being undone"})
-		case i.desiredChange != changeDesired && !i.swapContinues(), i.set == nil, i.old.statefulPod == nil && i.op.Spec.Type != v1alpha1.ScaleOut:
+		case !isDesired, lacksObjects:
 			i.deferAsNotAsked("waiting for the operator's cache to show the PodIndex that requests this step")
-		case why.Code == "" && i.op.Spec.Type == v1alpha1.ScaleOut && state == v1alpha1.Waiting && !hasApproval[i.ref] && newPods >= maxAdded:
+		case why.Code == "" && state == v1alpha1.Waiting && asksForNewPod && newPods >= maxAdded:
 			i.deferAsNotAsked(tooManyNewPods)
 		case why.Code == "":
-			if i.op.Spec.Type == v1alpha1.ScaleOut && !hasApproval[i.ref] {
+			if asksForNewPod {
 				newPods++
 			}
 			i.inRequest = !hasApproval[i.ref]
@@ -62,7 +67,8 @@ func (snap *snapshot) assignReasons(p *Plan) {
 	}
 }
 
-// unusedApprovals returns the instances with an approval that is neither recorded nor void, and how many of those are for new pods.
+// unusedApprovals returns the instances with an approval that is in the phase Received and not void, and how many of those approvals are
+// for new pods. That includes the approvals that p plans to record.
 func (snap *snapshot) unusedApprovals(p *Plan) (hasApproval map[Ref]bool, newPods int) {
 	hasApproval = map[Ref]bool{}
 	void := sets.New(p.Void...)

@@ -101,14 +101,14 @@ func (snap *snapshot) noteApproval(i *instance) {
 	justSucceeded := i.status.state == v1alpha1.Succeeded && !i.storedStatus.State.Ended()
 	if i.status.state.InFlight() || justSucceeded {
 		i.lastDecision = LastDecision{
-			Stage: i.status.stage, Verdict: acmrequest.Approve, DecisionID: g.Decision, Needs: i.preconditionsUnder(g.Decision), WaitingSince: i.lastDecision.WaitingSince,
+			Stage: i.status.stage, Verdict: acmrequest.Approve, DecisionID: g.Decision, Needs: i.needsOfApproval(g.Decision), WaitingSince: i.lastDecision.WaitingSince,
 		}
 	}
 }
 
-// preconditionsUnder returns the needs that an approval has while its step runs: from the approval in memory, or else from the
+// needsOfApproval returns the needs that an approval has while its step runs: from the approval in memory, or else from the
 // last decision.
-func (i *instance) preconditionsUnder(decision string) []v1alpha1.Need {
+func (i *instance) needsOfApproval(decision string) []v1alpha1.Need {
 	for _, tracked := range []*approval.Tracked{i.currentSide().approval, i.old.approval} {
 		if tracked != nil && tracked.Decision == decision {
 			return tracked.Needs
@@ -344,14 +344,15 @@ func statusDiffers(a, b *v1alpha1.OperationStatus) bool {
 		x := &a.Instances[i]
 		y := &b.Instances[i]
 		if x.Pod != y.Pod || x.State != y.State || x.Stage != y.Stage || x.Verdict != y.Verdict || x.DecisionID != y.DecisionID ||
-			x.Key != y.Key || x.SupersededBy != y.SupersededBy || !sameCodes(x.Reasons, y.Reasons) || !samePreconditions(x.Needs, y.Needs) {
+			x.Key != y.Key || x.SupersededBy != y.SupersededBy || !sameCodes(x.Reasons, y.Reasons) || !sameNeeds(x.Needs, y.Needs) {
 			return true
 		}
 	}
 	return false
 }
 
-// sameCodes reports whether the reasons have the same codes. It ignores the fields that the CRD of an earlier release drops.
+// sameCodes reports whether the reasons have the same codes and kinds, and agree in whether a policy gave them. For a stored reason
+// without an author it compares only the code, since the CRD of an earlier release drops the other fields.
 func sameCodes(stored, next []v1alpha1.Reason) bool {
 	return slices.EqualFunc(stored, next, func(x, y v1alpha1.Reason) bool {
 		if x.Code != y.Code {
@@ -364,7 +365,7 @@ func sameCodes(stored, next []v1alpha1.Reason) bool {
 	})
 }
 
-func samePreconditions(a, b []v1alpha1.Need) bool {
+func sameNeeds(a, b []v1alpha1.Need) bool {
 	return slices.EqualFunc(a, b, func(x, y v1alpha1.Need) bool {
 		return x.Action == y.Action && x.Subject == y.Subject && x.ByACM == y.ByACM
 	})

@@ -14,7 +14,8 @@ import (
 const (
 	// turnRetry is when to read the turns again. The watch covers only the nodes that an Operation is about.
 	turnRetry = 5 * time.Second
-	// maxKeptAge is how old an approval may be when the other applications on its node have theirs. An older one is requested again.
+	// maxKeptAge is how old an approval may be when its node enters the state Leaving, as when the other applications on it have their
+	// approvals. An older one is requested again.
 	maxKeptAge = 3 * time.Second
 )
 
@@ -42,7 +43,8 @@ func (snap *snapshot) maintenanceRequestFor(key indexKey) *v1alpha1.MaintenanceW
 	return &x.Spec.Maintenance[at]
 }
 
-// nodeToWaitFor returns the node for whose turn the instance has to wait, or "". That includes an update that stops the pod.
+// nodeToWaitFor returns the pod's node if the step depends on that node's turn, and otherwise "". It does not check whether the turn
+// has come. Only a disruption, or an update that recreates the Pod, can depend on a turn.
 func (snap *snapshot) nodeToWaitFor(i *instance) string {
 	recreatesPod := i.op.Spec.Type == v1alpha1.Deployment && i.status.stage != v1alpha1.StageUpdate
 	stops := i.op.Spec.Type == v1alpha1.Disrupt || recreatesPod
@@ -76,8 +78,9 @@ func (snap *snapshot) turnObstacle(i *instance) v1alpha1.Reason {
 	t := snap.line.Turn(node)
 	last := i.lastDecision
 	blocksNode := last.Code() != "" && !turn.InLine(last.systemCode())
+	hasItsTurn := t.HasTicket() && snap.line.First == node
 	switch {
-	case !t.HasTicket() && blocksNode, t.HasTicket() && snap.line.First == node:
+	case hasItsTurn, !t.HasTicket() && blocksNode:
 		return v1alpha1.Reason{}
 	case t == nil:
 		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: fmt.Sprintf("waiting until node %s has its place in the order of drains", node)}
@@ -85,7 +88,8 @@ func (snap *snapshot) turnObstacle(i *instance) v1alpha1.Reason {
 	return turnWaitReason(node)
 }
 
-// whyTooEarly returns why a valid approval may not be recorded before its node's turn, and whether it is kept meanwhile.
+// whyTooEarly returns why the node's turn keeps a valid approval from being recorded; the reason has no code if it does not.
+// The approval is kept only while the node waits for the approvals of other applications.
 func (snap *snapshot) whyTooEarly(i *instance, tracked *approval.Tracked) (why v1alpha1.Reason, keep bool) {
 	node := snap.nodeToWaitFor(i)
 	if node == "" {
@@ -97,7 +101,7 @@ func (snap *snapshot) whyTooEarly(i *instance, tracked *approval.Tracked) (why v
 		return turnWaitReason(node), false
 	case t.State == turn.Asking:
 		return v1alpha1.Reason{Code: acmrequest.CodeNodeOthers, Message: fmt.Sprintf("approved; the pod stops once the other applications on node %s are approved too", node)}, true
-	case tracked.At.Before(t.Since.Add(-maxKeptAge)):
+	case tracked.At.Before(t.Since.Add(-maxKeptAge)): // the node is Leaving since t.Since
 		return reasonOf(acmrequest.CodeStateChanged), false
 	}
 	return why, false
