@@ -68,7 +68,8 @@ func (f Finding) Planned() bool { return f.Reason == reasonPlannedHold }
 // Conclusive reports whether the answers about other pods cannot change the finding.
 func (f Finding) Conclusive() bool { return f.Status != metav1.ConditionTrue && !f.Planned() }
 
-// With adds the finding for one more pod. A fault replaces a planned hold, so that a closed window hides no sick member.
+// With combines the finding so far with that for one more pod. Any finding replaces True. A fault replaces a planned hold,
+// so that a closed window hides no sick member.
 func (f Finding) With(next Finding) Finding {
 	if f.Status == metav1.ConditionTrue || next.Conclusive() {
 		return next
@@ -185,7 +186,7 @@ func (p Preview) lastingReasons() []v1alpha1.Reason {
 		case r.Code == "cloudnative_pg.primary":
 			// A drain cordons the node, and CloudNativePG then switches over.
 		case acmrequest.PassesInHealthyDrain(r.Code, hasNeed):
-			// This reason ends once its need is met, so it explains one of the needs.
+			// This reason ends once its need is met. All such reasons together count as only one of the needs.
 			unexplainedNeeds = p.Needs - 1
 		case isPlanned(r):
 			planned = append(planned, r)
@@ -193,7 +194,8 @@ func (p Preview) lastingReasons() []v1alpha1.Reason {
 			others = append(others, r)
 		}
 	}
-	// The protocol does not say which reason has which need. A reason has at most one, so counting is enough.
+	// The protocol does not say which reason has which need. A reason has at most one, so counting is enough:
+	// if there is a need for each of the other reasons, preparations end them all.
 	if len(others) <= unexplainedNeeds {
 		return planned
 	}

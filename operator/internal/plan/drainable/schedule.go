@@ -30,7 +30,7 @@ const (
 	restartTime = 5 * time.Minute
 	// ownersPause is how long an owner may wait between two pods of a rollout that has no Operation.
 	ownersPause = time.Minute
-	// maxPods of a set are previewed in one check.
+	// maxPods is how many pods of a set one check previews, in addition to the pod that was held last.
 	maxPods = 8
 )
 
@@ -44,7 +44,8 @@ func Idle(application []v1alpha1.LiStatefulSet, now time.Time) bool {
 	return !slices.ContainsFunc(application, func(set v1alpha1.LiStatefulSet) bool { return isChanging(&set, now) })
 }
 
-// isChanging reports whether the set is in a rollout, or may be in one of its owner.
+// isChanging reports whether the set has an Operation or an outdated status, or its owner may be rolling it without an Operation.
+// It is false in mode Observe.
 func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 	facts := workload.FactsOf(set)
 	ready := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionReady)
@@ -113,9 +114,9 @@ func Sample(set *v1alpha1.LiStatefulSet, all []v1alpha1.StatefulPod, suspicion S
 		lastHeld = written.Pod
 	}
 	var sample []*v1alpha1.StatefulPod
-	at := slices.IndexFunc(pods, func(p *v1alpha1.StatefulPod) bool { return p.Name == lastHeld })
-	if at >= 0 {
-		sample = append(sample, pods[at])
+	lastHeldAt := slices.IndexFunc(pods, func(p *v1alpha1.StatefulPod) bool { return p.Name == lastHeld })
+	if lastHeldAt >= 0 {
+		sample = append(sample, pods[lastHeldAt])
 	}
 	start := 0
 	if len(pods) > maxPods {
@@ -124,7 +125,7 @@ func Sample(set *v1alpha1.LiStatefulSet, all []v1alpha1.StatefulPod, suspicion S
 	}
 	for i := range min(len(pods), maxPods) {
 		next := (start + i) % len(pods)
-		if next != at {
+		if next != lastHeldAt {
 			sample = append(sample, pods[next])
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 // DoesAsGranted reports whether deleting the Pod now has the effect that was approved. The workload's controller decides what
 // follows a delete. After an edit of the workload, an approved restart could be an update or a scale-in.
+// present is the StatefulPod's current Pod, or nil.
 func DoesAsGranted(w *Workload, standIn *v1alpha1.LiStatefulSet, pod *v1alpha1.StatefulPod, present *corev1.Pod) bool {
 	g := standIn.Spec.Guards
 	wanted, known := Indices(standIn)

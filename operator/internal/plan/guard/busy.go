@@ -107,7 +107,7 @@ func (w *Workload) Vetoes(standIn *v1alpha1.LiStatefulSet) bool {
 // vetoTimedOut reports whether the owner has been busy for vetoTTL. addVeto then removes the veto and keeps BusySince.
 func vetoTimedOut(g *v1alpha1.Guards) bool { return g.Veto == nil && g.BusySince != nil }
 
-// VetoesNearDeadline is Vetoes for a pod whose node is about to go anyway. A backup gives way then.
+// VetoesNearDeadline is Vetoes for a pod whose node is near its drain deadline. A backup does not hold the drain then.
 func (w *Workload) VetoesNearDeadline(standIn *v1alpha1.LiStatefulSet) bool {
 	return !IsBackup(w.veto) && w.Vetoes(standIn)
 }

@@ -45,15 +45,15 @@ type Groups struct {
 	guardedNames  map[string]bool
 }
 
-// Groups returns the Groups of a namespace with these StatefulSets. A Policy that selects one of them selects no pods: the same labels are
-// often on a chart's other pods too, which its rules are not about.
+// Groups returns the Groups of a namespace with these StatefulSets. A Policy that selects a StatefulSet selects no pods: the same labels are
+// often on a chart's other pods too, and the Policy's rules are not about those.
 func (all Policies) Groups(sets []metav1.PartialObjectMetadata) Groups {
 	g := Groups{unguardedSets: map[types.UID]bool{}, guardedNames: map[string]bool{}}
-	forSets := map[string]bool{}
+	selectsStatefulSet := map[string]bool{}
 	for i := range sets {
 		selecting := all.selectingSet(&sets[i], "")
 		for _, p := range selecting {
-			forSets[p.Name] = true
+			selectsStatefulSet[p.Name] = true
 		}
 		g.guardedNames[sets[i].Name] = len(selecting) > 0 || metav1.HasLabel(sets[i].ObjectMeta, v1alpha1.LabelPolicy)
 		g.unguardedSets[sets[i].UID] = !g.guardedNames[sets[i].Name] && sets[i].DeletionTimestamp == nil
@@ -61,7 +61,7 @@ func (all Policies) Groups(sets []metav1.PartialObjectMetadata) Groups {
 	for i := range all {
 		p := &all[i]
 		_, err := Targets(p)
-		selectsPods := err == nil && p.Spec.Targets != nil && !forSets[p.Name]
+		selectsPods := err == nil && p.Spec.Targets != nil && !selectsStatefulSet[p.Name]
 		if selectsPods && p.DeletionTimestamp == nil && p.Spec.Holds.Has(v1alpha1.HeldDrains) {
 			g.Policies = append(g.Policies, p)
 		}
@@ -135,8 +135,8 @@ type group struct {
 	pods   []corev1.Pod
 }
 
-// Workload returns the group of that name among the pods that the Policy's selector has found, or nil if there is none. The set of that name
-// may be nil. A group without pods lasts as long as one of their owners.
+// Workload returns the group of that name among the pods that the Policy's selector has found, or nil if there is none. set is the
+// group's stand-in, or nil. A group without pods exists for as long as its stand-in records an owner of its former pods.
 func (g Groups) Workload(p *v1alpha1.Policy, name string, pods []corev1.Pod, set *v1alpha1.LiStatefulSet) *Workload {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool {
 		policy, groupName := g.Of(&pod)
@@ -192,7 +192,7 @@ func (g *group) podNames(statefulPods []v1alpha1.StatefulPod) (names []string) {
 	for i := range g.pods {
 		names = append(names, g.pods[i].Name)
 	}
-	for i := range statefulPods { // it may come back while the operator is down
+	for i := range statefulPods { // a missing Pod may come back while the operator is down
 		names = append(names, statefulPods[i].Name)
 	}
 	slices.Sort(names)
@@ -201,6 +201,7 @@ func (g *group) podNames(statefulPods []v1alpha1.StatefulPod) (names []string) {
 
 // groupIndices returns the indices of a group's pods, and of as many missing pods as its size leaves room for. An owner may replace a pod by
 // one of another name, so only the size shows whether a deleted pod is missing.
+// For missing pods it takes the indices of StatefulPods with an open grant first, then those of other StatefulPods, then free ones.
 func groupIndices(in Input, members []member) []int32 {
 	used := map[int32]bool{}
 	for _, m := range members {

@@ -41,8 +41,8 @@ func (m member) wantedRestart() string {
 	return statefulpod.WantedRestart(m.statefulPod)
 }
 
-// isNew reports whether the member still needs a StatefulPod of this set. One of an earlier set may have the name for a moment.
-func (m member) isNew(set *v1alpha1.LiStatefulSet) bool {
+// needsStatefulPod reports whether the member still needs a StatefulPod of this set. One of an earlier set may have the name for a moment.
+func (m member) needsStatefulPod(set *v1alpha1.LiStatefulSet) bool {
 	return m.pod.DeletionTimestamp == nil && (m.statefulPod == nil || !metav1.IsControlledBy(m.statefulPod, set))
 }
 
@@ -91,11 +91,12 @@ func freeIndices(used map[int32]bool) func() int32 {
 	}
 }
 
-// indexOf returns the number in the Pod's name, or the index that it was given; noIndex if it has neither.
+// indexOf returns the number in the Pod's name, or else the index in its labels; noIndex if it has neither.
 func (w *Workload) indexOf(pod string, podLabels map[string]string) int32 {
-	const generated = 5 // the API server ends a generated name with so many characters, which may all be digits
+	const generatedSuffixLength = 5 // the API server ends a generated name with so many characters, which may all be digits
 	suffix := strings.TrimPrefix(pod, w.GetName()+"-")
-	if n, err := strconv.ParseUint(suffix, 10, 31); err == nil && (w.statefulSet != nil || len(suffix) < generated) {
+	mayBeGenerated := w.statefulSet == nil && len(suffix) >= generatedSuffixLength
+	if n, err := strconv.ParseUint(suffix, 10, 31); err == nil && !mayBeGenerated {
 		return int32(n)
 	}
 	if index, _, ok := v1alpha1.IdentityOf(podLabels); ok {
@@ -112,9 +113,9 @@ func wantedIndices(in Input, members []member) []int32 {
 		return groupIndices(in, members)
 	case w.statefulSet != nil:
 		indices := w.wantedOrdinals()
+		controllerScalesIn := in.Suspended || !w.HoldsBack(v1alpha1.HeldScaleIns)
 		for _, m := range members {
-			leftToController := in.Suspended || !w.HoldsBack(v1alpha1.HeldScaleIns)
-			if leftToController && !w.wantsOrdinal(m.index) { // it counts until its controller has deleted it
+			if controllerScalesIn && !w.wantsOrdinal(m.index) { // a surplus pod counts until the controller has deleted it
 				indices = append(indices, m.index)
 			}
 		}

@@ -79,7 +79,7 @@ func (w *Workload) Owners(set *v1alpha1.LiStatefulSet) (owners []metav1.OwnerRef
 	return owners
 }
 
-// Learn derives from the owners, as they were read, a group's size and whether a drain has to wait for them.
+// Learn sets a group's size and the workload's veto from the owners, as the controller has read them.
 func (w *Workload) Learn(owners []Owner) {
 	if w.group != nil {
 		w.veto = w.learnSize(owners)

@@ -52,7 +52,7 @@ type Input struct {
 	Suspended bool
 	// Bindings is the value for AnnotationBindings; empty if it is not known.
 	Bindings string
-	// Refused is why the API server rejects the stand-in. PodsRefused is why it has just refused to label or create a pod.
+	// Refused is why the API server rejects the stand-in. PodsRefused is why the API server has just refused to label or create a pod.
 	Refused, PodsRefused string
 	Now                  time.Time
 }
@@ -63,7 +63,7 @@ type Plan struct {
 	Annotation *string
 	// Remove the stand-in. Garbage collection removes what it owns, which is no Pod and no PVC.
 	Remove bool
-	// Ended says that the pods go on unguarded, and why.
+	// Ended is the message that the policy no longer decides about the pods, with the cause; empty if there is nothing to report.
 	Ended string
 	// Suspended describes a suspension that begins with StandIn.
 	Suspended string
@@ -96,10 +96,11 @@ func (p *Plan) Idle() bool { return !p.hasWrites() && p.Again == 0 }
 func (p *Plan) hasWrites() bool {
 	changesStandIn := p.Remove || p.StandIn != nil
 	cleansUp := len(p.ExpiredRequests)+len(p.Removed) > 0
-	return p.Annotation != nil || changesStandIn || p.Stopped != nil || cleansUp || p.addsMembers() || p.recreatesPods()
+	return p.Annotation != nil || changesStandIn || p.Stopped != nil || cleansUp || p.updatesMembers() || p.recreatesPods()
 }
 
-func (p *Plan) addsMembers() bool {
+// updatesMembers reports whether the plan changes the metadata of Pods or PVCs, or creates StatefulPods.
+func (p *Plan) updatesMembers() bool {
 	return len(p.Detached)+len(p.PVCs)+len(p.Pods)+len(p.StatefulPods) > 0
 }
 
@@ -152,9 +153,9 @@ func planNextStep(in Input) Plan {
 	return planGuarded(in, toMembers(in))
 }
 
-// NeedsProbes reports whether the plan depends on what the admission policies hold. The input has what the stand-in last recorded about
-// that. A complete guard that only waits for Pods or labels them needs no newer probe, which costs the API server time for each labeled
-// StatefulSet of the namespace.
+// NeedsProbes reports whether the controller has to probe the admission policies before it plans. The input has the result of the last
+// probe, as the stand-in recorded it. That result is enough for a complete guard that only waits for Pods or labels them.
+// A new probe costs the API server time for each labeled StatefulSet of the namespace.
 func NeedsProbes(in Input) bool {
 	if in.Suspended {
 		return false
@@ -191,33 +192,34 @@ func planGuarded(in Input, members []member) Plan {
 	labelMembers(in, members, &p)
 	p.Detached = pvcsToDetach(in)
 	planRecreations(in, members, &p)
-	hasNewMember := slices.ContainsFunc(members, func(m member) bool { return m.isNew(in.Set) })
+	lacksStatefulPod := slices.ContainsFunc(members, func(m member) bool { return m.needsStatefulPod(in.Set) })
 	g := set.Spec.Guards
 	// A refusal stays on the stand-in for as long as there are labels or Pods to write.
 	g.Refused = cmp.Or(in.PodsRefused, g.Refused)
-	if !p.addsMembers() && !p.recreatesPods() {
+	if !p.updatesMembers() && !p.recreatesPods() {
 		g.Refused = ""
 	}
 	// AnnotationGuardedBy says that the guard is complete: all rules are in force, and every member has its labels and its StatefulPod.
 	switch {
 	case in.describeMissingPart() != "":
 		delete(set.Annotations, v1alpha1.AnnotationGuardedBy)
-	case !p.addsMembers() && !hasNewMember:
+	case !p.updatesMembers() && !lacksStatefulPod:
 		metav1.SetMetaDataAnnotation(&set.ObjectMeta, v1alpha1.AnnotationGuardedBy, set.Spec.Policy)
 	}
 	if g.Refused != in.Set.Spec.Guards.Refused || !maps.Equal(set.Annotations, in.Set.Annotations) {
 		return Plan{StandIn: set, Again: p.Again}
 	}
-	if len(members) < in.Workload.expectedPods() || hasNewMember {
+	if len(members) < in.Workload.expectedPods() || lacksStatefulPod {
 		p.requeueWithin(podRetry)
 	}
+	statefulSetHeldByPod := in.Workload.statefulSet != nil && g.Hold == v1alpha1.HoldByPod
 	switch {
 	case g.Refused != "":
 		p.Again = problemRetry
-	case !g.PolicyFound, g.Problem != "", in.Workload.statefulSet != nil && g.Hold == v1alpha1.HoldByPod, lacksPVCs(in, members):
+	case !g.PolicyFound, g.Problem != "", statefulSetHeldByPod, lacksPVCs(in, members):
 		p.requeueWithin(problemRetry)
 	default:
-		p.OnlyWaits = !hasNewMember
+		p.OnlyWaits = !lacksStatefulPod
 	}
 	return p
 }
@@ -254,6 +256,7 @@ func (in *Input) KnowsPolicy() bool {
 
 // policyProblem returns why the guard cannot begin for lack of a policy, or "". A typing error must not block a rollout that nothing can
 // ever approve. A guard that has begun never ends this way: a lost bundle must not free a database's pods.
+// While no ACM answers, the guard begins, unless a Pod was already freed for this policy name (LabelUnguarded).
 func policyProblem(in Input) string {
 	policy := in.Workload.GetLabels()[v1alpha1.LabelPolicy]
 	switch {
@@ -270,7 +273,7 @@ func policyProblem(in Input) string {
 // Refusal describes the API server's refusal of what was planned. It uses only the first line of the answer.
 func Refusal(planned Plan, answer string) string {
 	answer, _, _ = strings.Cut(answer, "\n")
-	if !planned.addsMembers() && planned.recreatesPods() {
+	if !planned.updatesMembers() && planned.recreatesPods() {
 		return "the API server refuses: " + answer
 	}
 	return "its pods are neither updated nor evicted, because the API server refuses: " + answer +

@@ -92,8 +92,9 @@ func (all Policies) findByName(name string) *v1alpha1.Policy {
 	return nil
 }
 
-// onlyObserves reports whether a Policy has mode Observe and no floor under it. The floor belongs to the ACM, so a status of an earlier
-// generation is good enough. Until the Policy has a status, a set that is guarded stays guarded. It is false for a nil Policy.
+// onlyObserves reports whether a Policy has mode Observe, and its status shows no floor. The floor belongs to the ACM, so a status of an earlier
+// generation is good enough. Until the Policy has a status, the result is false for a set that is alreadyGuarded, so that set stays guarded.
+// It is false for a nil Policy.
 func onlyObserves(p *v1alpha1.Policy, alreadyGuarded bool) bool {
 	if p == nil || p.Spec.Mode != v1alpha1.PolicyObserve || p.Status.Floor != "" {
 		return false
@@ -106,7 +107,7 @@ func Targeted(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.TargetedBy != ""
 }
 
-// Observes reports whether the set is a stand-in that holds nothing. A nil set is not.
+// Observes reports whether the set is a stand-in in mode Observe, which holds nothing. A nil set is not.
 func Observes(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.Hold == v1alpha1.HoldNone
 }

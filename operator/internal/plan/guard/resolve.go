@@ -13,11 +13,12 @@ import (
 
 // resolution is what a workload gets from the Policies of its namespace. With the zero value, its label alone counts.
 type resolution struct {
-	// policy and acm decide, where the label does not name them.
+	// policy overrides the label, and is empty where the label alone names the policy. acm is the default for the annotation assent.dev/acm.
 	policy, acm string
 	// application is the Policy's, and counts where no label names one.
 	application string
-	// targetedBy is the Policy that selects it. Its UID is empty once it no longer does.
+	// targetedBy is the Policy that selects the workload. targetedUID is its UID, and is empty once that Policy is being deleted or no
+	// longer holds the workload.
 	targetedBy  string
 	targetedUID types.UID
 	// holds is nil for all steps, and busyWhen for the defaults.
@@ -27,13 +28,14 @@ type resolution struct {
 	options v1alpha1.GuardOptions
 	// found is true if the policy is a Policy object, so no ACM need be asked whether it exists.
 	found bool
-	// observed is true if nothing is held.
+	// observed is true if the Policy's mode Observe applies, so nothing is held.
 	observed bool
 	// keptByStandIn is true if only the existing stand-in keeps the workload guarded.
 	keptByStandIn bool
-	// keepsData is true if it does so to protect the PVCs of a scale-in.
+	// keepsData is true if the guard stays only because its end would delete the PVCs of a scale-in.
 	keepsData bool
-	problem   string
+	// problem is added to the stand-in's spec.guards.problem.
+	problem string
 }
 
 // Resolve finds out which policy decides about the workload, and in which mode. The set of its name may be nil.
@@ -58,7 +60,8 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	// No admission policy sees all the ways in which a Policy stops holding them.
 	noLongerSelected := Targeted(set) && !w.Asks()
 	releasesScaleIns := r.observed || noLongerSelected || !w.HoldsBack(v1alpha1.HeldScaleIns)
-	if releasesScaleIns && standInHolds && set.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns) && w.wouldLosePVCs() {
+	standInHoldsScaleIns := standInHolds && set.Spec.Guards.Held().Has(v1alpha1.HeldScaleIns)
+	if releasesScaleIns && standInHoldsScaleIns && w.wouldLosePVCs() {
 		*r = resolution{
 			policy: set.Spec.Policy, acm: set.Spec.ACM, application: set.Spec.Application, targetedBy: set.Spec.Guards.TargetedBy, found: true, keptByStandIn: true, keepsData: true,
 			holds: set.Spec.Guards.Held(), options: r.options,
@@ -90,8 +93,9 @@ func (w *Workload) resolveByTargets(policies Policies, set *v1alpha1.LiStatefulS
 	if p.DeletionTimestamp == nil { // otherwise the garbage collector would remove the owner reference again
 		r.targetedUID = p.UID
 	}
-	if w.hasPolicyLabel() && w.GetLabels()[v1alpha1.LabelPolicy] != p.Name {
-		if p.Spec.Mode == v1alpha1.PolicyObserve { // it must not make the label's guard hold more
+	labelNamesOtherPolicy := w.hasPolicyLabel() && w.GetLabels()[v1alpha1.LabelPolicy] != p.Name
+	if labelNamesOtherPolicy {
+		if p.Spec.Mode == v1alpha1.PolicyObserve { // an observing Policy must not add a hold to that of the label
 			return resolution{}
 		}
 		return r
@@ -136,7 +140,7 @@ func (w *Workload) Policy() string {
 	return cmp.Or(w.resolved.policy, w.GetLabels()[v1alpha1.LabelPolicy])
 }
 
-// HasPolicy reports whether that policy is known to exist. A nil workload has none.
+// HasPolicy reports whether the workload's policy is known to exist, so that no ACM need be asked. A nil workload has none.
 func (w *Workload) HasPolicy() bool { return w.Asks() && w.resolved.found }
 
 // Observed reports whether its Policy only records what it would hold. A nil workload is not.

@@ -16,7 +16,8 @@ import (
 // Some operators stop a member first, and only their delete of its pod starts it again. A policy that waits for that member would
 // wait forever. So Assent carries such a delete out without an approval, within the limits of this file.
 
-// reevaluationTime is how long a pod must have been unready. The step's reasons are about the unready pod by then.
+// reevaluationTime is how long a pod must have been unready before it is deleted. By then the policy has evaluated the step again,
+// so the step's reasons are about the unready pod.
 const reevaluationTime = 5 * time.Second
 
 // stoppedPodToDelete returns the one stopped pod to delete now, without an approval, or nil. mayDeleteLater is true if a pod is stopped for
@@ -55,8 +56,8 @@ func unreadySince(pod *corev1.Pod) time.Time {
 	return cmp.Or(ready.LastTransitionTime.Time, pod.CreationTimestamp.Time)
 }
 
-// onlyDeferred reports whether the policy has answered about the pod, with nothing that an unapproved delete must respect: a denial,
-// the platform's floor, a risk to the member's data, or a preparation. No step of any pod may be in flight.
+// onlyDeferred reports whether the policy has deferred the pod's step, and an unapproved delete may ignore that. It is false for a denial,
+// a reason of the platform's floor, a risk to the member's data, and a preparation. It is also false while a step of any pod is in flight.
 func onlyDeferred(operations []v1alpha1.Operation, pod string) bool {
 	mustHold := func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindFloor || acmrequest.ProtectsData(r) }
 	answered := false
@@ -84,8 +85,8 @@ func anotherIsRestarting(in Input, members []member, stopped member) bool {
 		return true
 	}
 	return slices.ContainsFunc(members, func(m member) bool {
-		isNew := !m.pod.CreationTimestamp.Time.Before(unreadySince(stopped.pod)) && !isStoppedForDelete(in, m)
-		isStarting := isNew && !statefulpod.Ready(m.pod)
+		createdSinceStop := !m.pod.CreationTimestamp.Time.Before(unreadySince(stopped.pod))
+		isStarting := createdSinceStop && !isStoppedForDelete(in, m) && !statefulpod.Ready(m.pod)
 		return m.pod.DeletionTimestamp != nil || isStarting
 	})
 }

@@ -105,7 +105,8 @@ func scaledInDuringOutage(in Input, members []member) (gone []*v1alpha1.Stateful
 		return nil
 	}
 	storedBindings := in.Set.Annotations[v1alpha1.AnnotationBindings]
-	if storedBindings == "" || in.Bindings == "" || storedBindings == in.Bindings {
+	bindingsChanged := storedBindings != "" && in.Bindings != "" && storedBindings != in.Bindings
+	if !bindingsChanged {
 		return nil
 	}
 	for i := range in.StatefulPods {
@@ -118,15 +119,15 @@ func scaledInDuringOutage(in Input, members []member) (gone []*v1alpha1.Stateful
 	return gone
 }
 
-// planControllerWakeUp annotates one Pod of a StatefulSet. After many refusals its controller backs off for up to 1000 s
-// (DefaultTypedControllerRateLimiter in client-go), unless one of its Pods changes.
+// planControllerWakeUp annotates one Pod of a StatefulSet, once in each suspension, so that the StatefulSet controller reconciles it.
+// After many refusals that controller backs off for up to 1000 s (DefaultTypedControllerRateLimiter in client-go), unless one of its Pods changes.
 func planControllerWakeUp(in Input, members []member, p *Plan) {
 	if in.Workload.statefulSet == nil || len(members) == 0 || len(p.Pods) > 0 {
 		return
 	}
 	since := in.Set.Spec.Guards.SuspendedSince.Time
-	mark := since.UTC().Format(time.RFC3339)
-	if slices.ContainsFunc(members, func(m member) bool { return m.pod.Annotations[v1alpha1.AnnotationAbandoned] == mark }) {
+	wakeUpValue := since.UTC().Format(time.RFC3339)
+	if slices.ContainsFunc(members, func(m member) bool { return m.pod.Annotations[v1alpha1.AnnotationAbandoned] == wakeUpValue }) {
 		return
 	}
 	if remaining := since.Add(wakeDelay).Sub(in.Now); remaining > 0 {
@@ -135,7 +136,7 @@ func planControllerWakeUp(in Input, members []member, p *Plan) {
 	}
 	from := &members[0].pod.ObjectMeta
 	to := from.DeepCopy()
-	metav1.SetMetaDataAnnotation(to, v1alpha1.AnnotationAbandoned, mark)
+	metav1.SetMetaDataAnnotation(to, v1alpha1.AnnotationAbandoned, wakeUpValue)
 	p.Pods = []Relabel{{From: from, To: to}}
 }
 

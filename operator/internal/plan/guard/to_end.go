@@ -75,8 +75,8 @@ func workloadReplacedMessage(in Input) string {
 		in.Set.Spec.Guards.Kind, options.Spec.Policy, options.ACMName(), options.ApplicationName()))
 }
 
-// Interrupted returns the message that the workload with this UID lacked its label, and has it again. It is empty for another workload, and
-// while the label is missing.
+// Interrupted returns the message that the workload with this UID lacked its label, and has it again. It is empty for another workload,
+// while the label is missing, and for a targeted set, whose Policy holds the pods without the label.
 func Interrupted(in Input, unlabeled types.UID) string {
 	if !in.Workload.Asks() || in.Workload.GetUID() != unlabeled || !in.Workload.hasPolicyLabel() || Targeted(in.Set) {
 		return ""

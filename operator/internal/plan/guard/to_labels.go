@@ -43,7 +43,7 @@ func labelMembers(in Input, members []member, p *Plan) {
 		}
 		next := m.wantedPodLabels(in.Set, in.Workload.revisionOf(m.pod))
 		p.Pods = appendRelabel(p.Pods, &m.pod.ObjectMeta, next)
-		if m.statefulPod == nil && m.isNew(in.Set) && indexesAreCurrent {
+		if m.statefulPod == nil && m.needsStatefulPod(in.Set) && indexesAreCurrent {
 			p.StatefulPods = append(p.StatefulPods, toStatefulPod(in.Set, m, identity, next))
 		}
 	}
@@ -87,10 +87,10 @@ func (m member) wantedPodLabels(set *v1alpha1.LiStatefulSet, revision string) ma
 // SuccessorLabels returns all labels of a Pod that a StatefulSet is creating, or nil if that is left to labelMembers. It must be the Pod
 // that an open grant waits for. Any other may follow from an edit, which the stand-in has to show first.
 func SuccessorLabels(standIn *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, pod *corev1.Pod) map[string]string {
-	workload, holds := FullyGuardedWorkload(standIn)
+	workload, fullyGuarded := FullyGuardedWorkload(standIn)
 	owner := metav1.GetControllerOfNoCopy(pod)
 	revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
-	if !holds || owner == nil || owner.UID != workload || schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind) != StatefulSetKind {
+	if !fullyGuarded || owner == nil || owner.UID != workload || schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind) != StatefulSetKind {
 		return nil
 	}
 	if !metav1.IsControlledBy(s, standIn) || !statefulpod.HasOpenGrant(s) || s.Spec.State != v1alpha1.Running || s.Spec.Revision != revision {
@@ -183,6 +183,7 @@ func planGuardEnd(in Input, why string) Plan {
 }
 
 // withoutGuardLabels returns the labels without the guard's. The workload's templateLabels stay: its selector may need them.
+// An object without LabelGuard loses only LabelUnguarded.
 func withoutGuardLabels(have, templateLabels map[string]string) map[string]string {
 	next := labels.Merge(have, nil)
 	delete(next, v1alpha1.LabelUnguarded)

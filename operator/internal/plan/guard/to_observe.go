@@ -6,14 +6,14 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// planLabelsOnly plans for an observed workload whose stand-in is stored. The ACM finds the pods by their labels. They get no
+// planLabelsOnly plans for an observed or suspended workload whose stand-in is stored. The ACM finds the pods by their labels. They get no
 // StatefulPods, so the operator has nothing that it could open an Operation for, or delete.
 func planLabelsOnly(in Input, members []member) Plan {
 	var p Plan
 	labelMembers(in, members, &p)
 	p.StatefulPods = nil
 	refused := ""
-	if p.addsMembers() {
+	if p.updatesMembers() {
 		refused = cmp.Or(in.PodsRefused, in.Set.Spec.Guards.Refused)
 	}
 	g := in.Set.Spec.Guards

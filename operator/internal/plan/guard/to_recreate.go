@@ -12,8 +12,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// recreateDelay is how long a Pod is missing before the API server is asked why, and how old a Pod must be to be cleared. Otherwise a
-// Pod that its node rejects at once would be recreated in a tight loop.
+// recreateDelay is how long a Pod must be missing before a dry run checks why. It is also how old a finished Pod must be to be deleted.
+// Otherwise a Pod that its node rejects at once would be recreated in a tight loop.
 const recreateDelay = 5 * time.Second
 
 // Recreation is a missing Pod of a StatefulSet.
@@ -100,11 +100,11 @@ func (r *recreator) planOrderedReady() {
 			blockedByOurUpdate = true
 			continue
 		case blockedByOurUpdate && s != nil && (!statefulpod.HasOpenGrant(s) || s.Spec.Grant.Type == v1alpha1.Disrupt):
-			r.planPod(Recreation{Index: i, Revision: s.Spec.Revision}) // as it was: the new revision has not proven itself
+			r.planPod(Recreation{Index: i, Revision: s.Spec.Revision}) // at its approved revision, since the new one may be broken
 		case !blockedByOurUpdate && pod == nil:
 			r.planDryRun(i)
 		}
-		return
+		return // only the first other pod that is not Ready is handled
 	}
 }
 
@@ -139,8 +139,8 @@ func (r *recreator) planPod(missing Recreation) {
 	}
 }
 
-// pvcsAllowCreation reports whether the Pod's PVCs let it be created. None may be terminating. A wanted Pod gets missing ones anew, but a held Pod is
-// useless without its data.
+// pvcsAllowCreation reports whether the Pod's PVCs let it be created. None may be terminating. A wanted Pod gets new PVCs for missing ones.
+// A held surplus Pod needs all of its PVCs, since it is useless without its data.
 func (r *recreator) pvcsAllowCreation(missing Recreation) bool {
 	for _, name := range r.Workload.ClaimNames(v1alpha1.PodName(r.Workload.GetName(), missing.Index, 0)) {
 		at := slices.IndexFunc(r.PVCs, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })

@@ -70,7 +70,8 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	set.Spec.Template.Raw = []byte("{}")
 	w.addTargetFields(set)
 	problems := w.readOptions(&set.Spec)
-	if in.hadPolicy() && !in.Policy.Found {
+	keepsFormerPolicy := in.hadPolicy() && !in.Policy.Found
+	if keepsFormerPolicy {
 		set.Spec.Policy = in.Set.Spec.Policy
 		set.Spec.ACM = in.Set.Spec.ACM
 		problems = append(problems, fmt.Sprintf("label %s: %s; policy %s goes on deciding",
@@ -219,7 +220,8 @@ func PodCreator(standIn *v1alpha1.LiStatefulSet) string {
 	return "the owner of " + standIn.Name
 }
 
-// Indices returns the indices that a stand-in's workload keeps. Anybody may create a stand-in, so known is false beyond a workload's limits.
+// Indices returns the indices that a stand-in's workload keeps. known is false if they cannot be parsed, or exceed a workload's limits.
+// That can happen, since anybody may create a stand-in.
 func Indices(standIn *v1alpha1.LiStatefulSet) (indices []int32, known bool) {
 	ranges, err := indexrange.Parse(standIn.Spec.Guards.Indices)
 	var count int64

@@ -32,7 +32,7 @@ type Workload struct {
 	// Selector finds its pods. It may find others too.
 	Selector labels.Selector
 	replicas int32
-	// listed are the names in spec.pods; nil unless that names all pods.
+	// listed are the names in spec.pods; nil if the field is absent, or an entry has no name.
 	listed []string
 	// podLabels are those of its pod template.
 	podLabels map[string]string
@@ -40,8 +40,9 @@ type Workload struct {
 	statefulSet *appsv1.StatefulSet
 	unreadable  error
 	resolved    resolution
-	// group is nil unless a Policy selects its pods. owners are those of them that count.
-	group  *group
+	// group is nil unless a Policy selects its pods.
+	group *group
+	// owners are the owners of a group's pods, without those that have no pod and are deleted or scaled to zero. Learn sets owners and veto.
 	owners []metav1.OwnerReference
 	veto   *v1alpha1.Reason
 }
@@ -111,8 +112,9 @@ func (w *Workload) Holds(pod *corev1.Pod) bool {
 	if !w.Asks() || w.Observed() || !w.Has(pod) {
 		return false
 	}
-	policy, freed := pod.Labels[v1alpha1.LabelUnguarded]
-	return (!freed || policy != w.GetLabels()[v1alpha1.LabelPolicy]) && w.Unfit() == ""
+	freedForPolicy, labeled := pod.Labels[v1alpha1.LabelUnguarded]
+	freed := labeled && freedForPolicy == w.GetLabels()[v1alpha1.LabelPolicy]
+	return !freed && w.Unfit() == ""
 }
 
 // Unfit returns why the workload cannot be guarded and what to change, or "" if it can be.
@@ -177,8 +179,8 @@ func (w *Workload) expectedPods() int {
 	return int(w.replicas)
 }
 
-// revisionOf returns a Pod's revision. Kinds other than StatefulSet have only one: their controllers show which pod is outdated by deleting
-// it.
+// revisionOf returns a Pod's revision hash, or else the workload's name. So kinds other than StatefulSet have only one revision: their
+// controllers show which pod is outdated by deleting it.
 func (w *Workload) revisionOf(pod *corev1.Pod) string {
 	if hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey]; w.statefulSet != nil && hash != "" {
 		return hash

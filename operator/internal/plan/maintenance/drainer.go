@@ -82,7 +82,7 @@ func ParseDrainers(values []string) (Drainers, error) {
 		}
 		isDefault := i >= len(values)
 		if isDefault && slices.ContainsFunc(all, d.matchesSameDrains) {
-			continue // the platform team has amended it
+			continue // a value of --drainer replaces this default
 		}
 		all = append(all, d)
 	}

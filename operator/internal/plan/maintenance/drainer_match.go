@@ -34,7 +34,7 @@ func (all Drainers) AskToLeave(n *corev1.Node) bool {
 	return slices.ContainsFunc(all, func(d Drainer) bool { return d.Marks && d.isEmptying(n, nil) })
 }
 
-// GoesForGood reports whether the node will be deleted. A temporary mark overrules a drainer that is known only by its evictions.
+// GoesForGood reports whether the node will be deleted. A temporary or invalid mark overrules a drainer that is known only by its evictions.
 // It does not overrule a taint or a condition, since that drainer deletes the node whatever the mark says.
 func (all Drainers) GoesForGood(n *corev1.Node, evictors ...string) bool {
 	if mark := MarkOf(n); mark != nil {
@@ -69,7 +69,7 @@ func (d *Drainer) isEmptying(n *corev1.Node, evictors []string) bool {
 	case d.Signal == "taint", d.Signal == "condition":
 		return true
 	}
-	// A label or an annotation may only name a pool of nodes.
+	// Without a signal, only an eviction shows a drain. The same holds for a label or an annotation, which may only name a pool of nodes.
 	return len(evictors) > 0
 }
 

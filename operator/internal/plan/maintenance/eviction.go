@@ -18,9 +18,11 @@ type Eviction struct {
 	Node   string `json:"node"`
 	// Emptied is true if the node was closed or marked at the time. Opening the node again then cancels the eviction.
 	Emptied bool `json:"emptied,omitempty"`
-	// Lapsed is true if the eviction was tried once and refused. It causes no Operation, and is kept only to recognize a client that retries.
+	// Lapsed is true if the webhook has refused a first attempt, and has not queued it, since the caller may not retry. The record then causes
+	// no Operation, and is kept only to recognize a client that retries.
 	Lapsed bool `json:"lapsed,omitempty"`
-	// Told is true if the caller gets no further refusal for this Pod. Its next eviction of the name is then meant for the successor.
+	// Told is true if the caller is not expected to retry for this Pod: it has got a success or a 404, or this is a first attempt on an open
+	// node (Refusal.MayNotRetry). Once the Pod is replaced, the caller's next eviction of the name counts as one of the successor.
 	Told bool `json:"told,omitempty"`
 	// User who asked for it.
 	User string `json:"user,omitempty"`

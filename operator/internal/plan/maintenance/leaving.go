@@ -31,7 +31,7 @@ func MarkStops(n *corev1.Node, s *v1alpha1.StatefulPod, tolerations []corev1.Tol
 	case workload.OfPod(s).Creates():
 		return mark.Mode == Temporary
 	}
-	// A guarded pod is deleted once it cannot come straight back.
+	// A mark removes a guarded pod only once its controller cannot recreate it on this node.
 	return isClosed(n) && repelsNewPod(n, tolerations) && !needsSwap(s, mark)
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // RebuildNode returns the node that is being removed permanently, and whose disks the pod's rebuild needs, or "" if there is none.
-// A rebuild needs them while it is active. After a canceled rebuild, the pod needs them, and the node stays until the pod is available.
+// An active rebuild needs the disks. After a canceled rebuild, the pod itself needs them, and the node stays until the pod is available.
 func RebuildNode(s *v1alpha1.StatefulPod) string {
 	if statefulpod.ActiveRebuild(s) != nil || awaitsOldDisk(s) {
 		return s.Spec.Rebuild.Node

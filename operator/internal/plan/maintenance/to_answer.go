@@ -62,7 +62,7 @@ func ToAnswer(view NodeView) (Answer, bool) {
 	return next, true
 }
 
-// countInterval is the least time between two answers that only count the pods that are on their way.
+// countInterval is the minimum delay before an answer is written only because fewer pods are left to leave or to return.
 const countInterval = 10 * time.Second
 
 // onlyCountsDown reports whether the next answer differs from a recent one only by fewer pods, while none of them is held.
@@ -81,10 +81,10 @@ func (view *NodeView) answerWhileMarked(mark *Mark) Answer {
 	remaining := view.remainingPods(mark.Mode == Permanent)
 	a := Answer{State: Waiting, Pods: len(remaining)}
 	denied, otherReason := view.firstReasons(remaining)
-	cannotLeave, notClosed := view.guardedPodReasons(mark)
+	cannotLeave, notLeavingYet := view.guardedPodReasons(mark)
 	canceled, rebuilding := view.rebuildReasons()
 	denied = cmp.Or(denied, cannotLeave, canceled)
-	otherReason = cmp.Or(otherReason, rebuilding, notClosed)
+	otherReason = cmp.Or(otherReason, rebuilding, notLeavingYet)
 	switch {
 	case mark.Mode == "":
 		a.State = Denied
@@ -107,6 +107,7 @@ func (view *NodeView) answerWhileMarked(mark *Mark) Answer {
 	default:
 		a.State = Clear
 	}
+	// The reason is a policy's if it is the text of an open instance whose first reason a rule gave.
 	a.ByPolicy = slices.ContainsFunc(view.openInstances(), func(inst openInstance) bool {
 		return len(inst.status.Reasons) > 0 && acmrequest.ByPolicy(inst.status.Reasons[0]) && waitreason.ForNode(inst.op, inst.status) == a.Reason
 	})
@@ -114,7 +115,7 @@ func (view *NodeView) answerWhileMarked(mark *Mark) Answer {
 }
 
 // guardedPodReasons returns why a guarded pod can never leave the node, and why one does not leave yet. Either may be empty.
-func (view *NodeView) guardedPodReasons(mark *Mark) (denied, notClosed string) {
+func (view *NodeView) guardedPodReasons(mark *Mark) (denied, notLeavingYet string) {
 	cannotSwap := map[string]bool{}
 	ownerless := map[string]bool{}
 	guarded := map[string]bool{}
@@ -144,12 +145,12 @@ func (view *NodeView) guardedPodReasons(mark *Mark) (denied, notClosed string) {
 	case len(guarded) == 0:
 		// The node has no guarded pod.
 	case !isClosed(view.Node):
-		notClosed = formatReason(acmrequest.CodeMaintenanceSchedulable, lowestName(guarded)+": its controller might put it back here; cordon the node")
+		notLeavingYet = formatReason(acmrequest.CodeMaintenanceSchedulable, lowestName(guarded)+": its controller might put it back here; cordon the node")
 	default:
-		notClosed = formatReason(acmrequest.CodeNotAsked, lowestName(guarded)+": no Operation has been created to move it yet. None will be if the pod tolerates "+
+		notLeavingYet = formatReason(acmrequest.CodeNotAsked, lowestName(guarded)+": no Operation has been created to move it yet. None will be if the pod tolerates "+
 			"the cordon and the node's taints, since it would come straight back: add a NoSchedule taint that it does not tolerate, or narrow its tolerations")
 	}
-	return denied, notClosed
+	return denied, notLeavingYet
 }
 
 // answerAfterMark returns the answer for a Node whose mark was removed: Returned once all pods are back.

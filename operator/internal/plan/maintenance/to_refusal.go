@@ -68,7 +68,7 @@ type Refusal struct {
 	NeedsPreview bool
 }
 
-// ToRefusal returns the answer to an eviction. Nil lets it pass: the pod is not ours, or it does not run.
+// ToRefusal returns the answer to an eviction. Nil lets it pass: the pod is not ours, or it is terminating, finished or unscheduled.
 func ToRefusal(r EvictionRequest) *Refusal {
 	p := r.Pod
 	owned := r.StatefulPod != nil && statefulpod.Owned(r.StatefulPod, p)
@@ -128,7 +128,8 @@ func ToRefusal(r EvictionRequest) *Refusal {
 	return answer
 }
 
-// isFirstAttempt reports whether the request is not a retry of the recorded eviction. last may be nil.
+// isFirstAttempt reports whether the request is not a retry of the recorded eviction. last may be nil. Any user's request for the same Pod
+// counts as a retry, unless the record is Lapsed. Then only the same user's request does, within evictionTTL.
 func (r *EvictionRequest) isFirstAttempt(last *Eviction) bool {
 	if last == nil || last.PodUID != string(r.Pod.UID) {
 		return true
@@ -182,11 +183,13 @@ func (r *EvictionRequest) JustEvictedAnother(set []v1alpha1.StatefulPod) bool {
 // gets one false 404. A 429 instead would restart the pod for as long as a client retries.
 func (r *EvictionRequest) isRetryForPredecessor(last *Eviction) bool {
 	sinceLastAttempt := r.Now.Sub(last.LastSeen)
+	podWasReplaced := last.PodUID != string(r.Pod.UID)
+	callerMayRetry := last.User == r.User && !last.Lapsed && !last.Told && sinceLastAttempt < successorWindow
 	switch {
-	case r.UID != "", last.Lapsed, last.Told, last.User != r.User, last.PodUID == string(r.Pod.UID), sinceLastAttempt >= successorWindow:
+	case r.UID != "", !podWasReplaced, !callerMayRetry:
 		return false
 	case last.Node == r.Pod.Spec.NodeName:
-		// To an open node, or one whose cordon it tolerates, a pod may come straight back each time. Plain Kubernetes restarts it once.
+		// A pod may come straight back after each retry, if the node is open or the pod tolerates its cordon. Plain Kubernetes restarts it once.
 		return sinceLastAttempt < retryWindow && r.Node != nil && last.Emptied == r.nodeIsBeingEmptied() && !repelsNewPod(r.Node, r.Pod.Spec.Tolerations)
 	}
 	return r.Pod.Spec.NodeName == "" || (r.Node != nil && !r.nodeIsBeingEmptied())

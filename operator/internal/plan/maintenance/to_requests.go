@@ -18,7 +18,7 @@ type Block struct {
 	Index *v1alpha1.PodIndex
 	// StatefulPods of the block's indices.
 	StatefulPods []v1alpha1.StatefulPod
-	// Pods by name: at least those of the indices that Concerned names.
+	// Pods by name: at least those of the indices that Concerned returns.
 	Pods map[string]*corev1.Pod
 	// Nodes by name: nil for one that does not exist, no entry for one that may not be read.
 	Nodes map[string]*corev1.Node
@@ -41,8 +41,8 @@ type Requests struct {
 	RequeueAt time.Time
 }
 
-// Concerned returns the indices whose Pods must be read: their node is marked or lost, or they have an eviction or a
-// maintenance request. For all others the StatefulPod is enough.
+// Concerned returns the indices whose Pods must be read: their node is marked, lost or has a drainer's signal that acts like a mark, or they
+// have an eviction or a maintenance request. For all others the StatefulPod is enough.
 func (b *Block) Concerned() map[int32]bool {
 	concerned := map[int32]bool{}
 	for i := range b.Index.Spec.Maintenance {
@@ -188,7 +188,7 @@ func (p *planner) candidateOf(s *v1alpha1.StatefulPod) (candidate, bool) {
 		pod = nil
 	}
 	node, podPresence := locateStatefulPod(s, pod)
-	fromEviction := p.requestFromEviction(s, pod, node)
+	fromEviction := p.requestFromEviction(s, pod, node) // before any return, since it also collects the expired records
 	if podPresence == presenceAway {
 		return candidate{}, false
 	}
@@ -271,16 +271,16 @@ func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, podPrese
 	if mark != nil {
 		request.RequestID, request.Deadline = mark.RequestID, mark.Deadline
 	}
-	drainerAsks := !Lost(n) && p.Drainers.AskToLeave(n)
+	drainerMarksNode := !Lost(n) && p.Drainers.AskToLeave(n)
 	switch {
 	case !workload.OfPod(s).Creates():
-		// There is no swap, and Kubernetes clears a lost node.
+		// A guarded pod cannot be swapped, and Kubernetes itself removes it from a lost node.
 		request.Mode = Temporary
 		if Lost(n) {
 			return request, false
 		}
 		tolerations := p.tolerationsOf(s)
-		leavesForDrainer := drainerAsks && repelsNewPod(n, tolerations)
+		leavesForDrainer := drainerMarksNode && repelsNewPod(n, tolerations)
 		return request, leavesForDrainer || MarkStops(n, s, tolerations)
 	case Lost(n):
 		request.Cause = v1alpha1.CauseNodeLost
@@ -289,7 +289,7 @@ func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, podPrese
 	case mark != nil && mark.Mode != "":
 		request.Mode = mark.Mode
 		return request, true
-	case drainerAsks:
+	case drainerMarksNode:
 		request.Mode = Temporary
 		return request, true
 	}
@@ -299,9 +299,10 @@ func (p *planner) requestFromNode(s *v1alpha1.StatefulPod, node string, podPrese
 	}
 	// A mark that cannot be read changes nothing. Without a mark, a stopped pod waits until its node is Ready and open.
 	waitsForNode := old.Mode == Temporary && podPresence == presenceStopped && (!Ready(n) || p.isBeingEmptied(s, node))
+	markIsInvalid := mark != nil // a valid mark has returned above
 	request = *old
 	request.NodeGone = false // a node's loss has to be proven in each reconcile
-	return request, mark != nil || waitsForNode
+	return request, markIsInvalid || waitsForNode
 }
 
 // needsSwap reports whether a guarded pod has to leave for good the only node that can use its volumes, although they are not known to be
@@ -314,23 +315,20 @@ func needsSwap(s *v1alpha1.StatefulPod, mark *Mark) bool {
 // expired or unreadable record to p.out.ExpiredEvictions, and requeues for a record that is still to expire.
 func (p *planner) requestFromEviction(s *v1alpha1.StatefulPod, pod *corev1.Pod, node string) v1alpha1.MaintenanceWish {
 	e, err := EvictionOf(s)
-	if err == nil && e == nil {
+	switch {
+	case err != nil:
+		// The record is unreadable, and is removed below.
+	case e == nil:
 		return v1alpha1.MaintenanceWish{}
-	}
-	if err == nil && e.Lapsed {
-		ends := e.LastSeen.Add(evictionTTL)
-		if p.Now.Before(ends) {
+	case e.Lapsed:
+		if ends := e.LastSeen.Add(evictionTTL); p.Now.Before(ends) {
 			p.requeueNoLaterThan(ends)
-		} else {
-			p.out.ExpiredEvictions = append(p.out.ExpiredEvictions, s.Name)
+			return v1alpha1.MaintenanceWish{}
 		}
-		return v1alpha1.MaintenanceWish{}
-	}
-	if err == nil && e.Node != "" && e.Node == node && !p.evictionIsOver(e, s, pod) {
+	case e.Node != "" && e.Node == node && !p.evictionIsOver(e, s, pod):
 		return v1alpha1.MaintenanceWish{Mode: Temporary, Cause: v1alpha1.CauseEviction, Node: e.Node, PodUID: e.PodUID}
-	}
-	// Keep the record while the caller could mistake the successor for the evicted Pod.
-	if err == nil && e.Node != "" && p.hasSuccessor(e, s, pod) && p.Now.Before(e.LastSeen.Add(successorWindow)) {
+	case e.Node != "" && p.hasSuccessor(e, s, pod) && p.Now.Before(e.LastSeen.Add(successorWindow)):
+		// Keep the record while the caller could mistake the successor for the evicted Pod.
 		p.requeueNoLaterThan(e.LastSeen.Add(successorWindow))
 		return v1alpha1.MaintenanceWish{}
 	}

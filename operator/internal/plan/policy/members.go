@@ -31,7 +31,7 @@ type Sight struct {
 	Silent bool
 	// Asks is true if the ACM queries the members. It is false if the policy uses only the state of the pods.
 	Asks bool
-	// Members are the Ready pods, and Advice and Unseen are for the first that is not visible.
+	// Members are the Ready pods. Advice and Unseen describe the first member that is not visible.
 	Members []v1alpha1.PolicyMember
 	Advice  string
 	Unseen  v1alpha1.Unseen
@@ -70,6 +70,7 @@ func (mc MemberCheck) withoutSingleTimeouts() MemberCheck {
 		return m.TimedOut && hasDefiniteProblem(before[m.Pod])
 	})
 	if timeoutHidesProblem && !slices.ContainsFunc(mc.Members, hasDefiniteProblem) {
+		// This check's advice is only about a time-out, so keep the earlier advice for the definite problem.
 		mc.Advice = mc.Before.Advice
 		mc.Unseen = mc.Before.Unseen
 	}
@@ -128,7 +129,7 @@ func (mc MemberCheck) Trouble() time.Time {
 
 // problemIsUnconfirmed reports whether this check has found a problem that is too recent to be reported.
 func (mc MemberCheck) problemIsUnconfirmed() bool {
-	age := mc.Now.Sub(mc.Trouble())
+	age := mc.Now.Sub(mc.Trouble()) // without a problem, Trouble is the zero time, and age exceeds both delays
 	return age < problemDelay || (mc.Forbidden && age < forbiddenDelay)
 }
 

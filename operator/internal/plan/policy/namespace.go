@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// The operator and the ACM keep all Policies in memory, and the ACM works for each.
+// The operator and the ACM keep all Policies in memory, and each Policy causes work in the ACM.
 const (
 	maxPolicies    = 200
 	maxPolicyBytes = 4 << 20
@@ -39,7 +39,7 @@ func TooMany(p *v1alpha1.Policy, stored []v1alpha1.Policy) string {
 			count++
 			size += other
 		case own <= other:
-			return ""
+			return "" // this is the stored version of p, and the update does not make it larger
 		}
 	}
 	if count <= maxPolicies && size <= maxPolicyBytes {

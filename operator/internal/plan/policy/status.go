@@ -21,7 +21,7 @@ const maxMembers = 16
 
 // Report is what an ACM says of a Policy.
 type Report struct {
-	// Silent says why the ACM has not answered. All but Unsupported is empty then.
+	// Silent is why the ACM has not answered. All other fields except Unsupported are empty then.
 	Silent string
 	// Unsupported is true for an ACM that reads no Policies, such as an earlier release.
 	Unsupported bool
@@ -33,7 +33,7 @@ type Report struct {
 	OutdatedTests string
 	// Members are by set.
 	Members map[string][]v1alpha1.PolicyMember
-	// LastGood is nil if the rules with that digest are stored.
+	// LastGood are the last good rules, to be stored. It is nil if the rules with LastGoodDigest are stored already.
 	LastGood       []byte
 	LastGoodDigest string
 }
@@ -55,7 +55,7 @@ func Sets(p *v1alpha1.Policy, all []v1alpha1.LiStatefulSet) map[string]string {
 	return sets
 }
 
-// Wanted returns how many members the sets should have together.
+// Wanted returns the sum of the replicas of the Policy's sets. sets is the result of Sets, and all are the sets of the namespace.
 func Wanted(sets map[string]string, all []v1alpha1.LiStatefulSet) (wanted int) {
 	for i := range all {
 		if sets[all[i].Name] != "" {

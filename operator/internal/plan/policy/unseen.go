@@ -22,7 +22,7 @@ func (mc MemberCheck) nextUnseenState(before *v1alpha1.LiStatefulSetStatus) (sin
 	}
 	dataAtRisk = mc.dataAtRisk(before.DataAtRisk)
 	switch {
-	case len(dataAtRisk) >= maxDataAtRisk: // a pod that is left out would count as safe
+	case len(dataAtRisk) >= maxDataAtRisk: // the wait must not run, since a pod that the full list leaves out would count as safe
 		return nil, dataAtRisk[:maxDataAtRisk]
 	case !mc.NoneSeen:
 		return nil, dataAtRisk
