@@ -8,7 +8,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Inputs returns one Input, without Tried and Now, for each Policy and each set of a namespace that has records or may get some.
+// Inputs returns one Input, without Pods, Tried and Now, for each Policy and each set of a namespace that has records or may get some.
 func Inputs(policies []v1alpha1.Policy, sets []v1alpha1.LiStatefulSet, operations []v1alpha1.Operation) (all []Input) {
 	policyByName := map[string]*v1alpha1.Policy{}
 	needsACMAction := map[string]bool{}

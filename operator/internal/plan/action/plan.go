@@ -23,6 +23,7 @@ const (
 	defaultRepeat = 10 * time.Second
 	maxRetry      = time.Minute
 	// abandonAfter is how long a failing undo is retried once its Policy no longer has it, or its set no longer names the Policy.
+	// A failing undo of the ACM's own actions always has this limit.
 	abandonAfter = time.Hour
 )
 
@@ -31,7 +32,7 @@ var builtInAction = &v1alpha1.Action{RepeatSeconds: 3}
 
 // Input is one Policy or set, with the sets and Operations of its namespace. Nothing in it is changed.
 type Input struct {
-	// Policy has only a name where a Set names a bundle.
+	// Policy is never nil. If Set names a bundle and no Policy object, Policy has only a name and a namespace.
 	Policy *v1alpha1.Policy
 	// Set is nil for the records of a Policy. Otherwise it has the records of the ACM's own actions, and is the only one in Sets.
 	Set        *v1alpha1.LiStatefulSet
@@ -68,13 +69,14 @@ func (in Input) actionFor(need v1alpha1.Need) *v1alpha1.Action {
 // Plan is what to store, and then what to call.
 type Plan struct {
 	Records []v1alpha1.ActionRecord
-	// Releases is true if a step no longer needs its record. With a lagging cache, that may be wrong.
+	// Releases is true if this plan begins an undo, or drops a record whose undo had not begun. With a lagging cache, that may be wrong,
+	// so the controller reads the Operations live and plans again.
 	Releases bool
 	// Due are the Records whose call or undo is to be tried now.
 	Due []v1alpha1.ActionRecord
 	// Abandoned are undos that are given up.
 	Abandoned []v1alpha1.ActionRecord
-	// Wait is how long until the next try; 0 when none is to come.
+	// Wait is how long until the next try that is not in Due, or the next read of an awaited pod. It is 0 if there is neither.
 	Wait time.Duration
 }
 
@@ -98,8 +100,9 @@ func Make(in Input) Plan {
 			if in.awaitsPod(&r, step) {
 				p.requeueWithin(podPoll)
 			}
+			sameCallIsWanted := wantedNow != nil && wantedNow.Digest == r.Digest
 			// Once the step is approved, its pod may be gone. So only a call that has not succeeded is repeated then.
-			if wantedNow != nil && wantedNow.Digest == r.Digest && (step.State == v1alpha1.Waiting || r.CalledAt == nil) {
+			if sameCallIsWanted && (step.State == v1alpha1.Waiting || r.CalledAt == nil) {
 				p.scheduleTry(in, r)
 			}
 		case !r.OwesUndo(), in.removedItsTarget(&r):
@@ -210,16 +213,19 @@ func parametersOf(r *v1alpha1.ActionRecord) []byte {
 }
 
 // removedItsTarget reports whether the undo would go to a pod that its own step, or a later one, has removed for good.
+// It is false for the ACM's own actions, and for an undo with a URL, which goes to a Service. The record must owe an undo.
 func (in Input) removedItsTarget(r *v1alpha1.ActionRecord) bool {
 	removed := func(s v1alpha1.InstanceStatus) bool {
 		return s.Pod == r.Need.Subject && s.State == v1alpha1.Succeeded && !s.Since.Before(&r.Since)
 	}
-	return !r.Shipped() && r.Undo.URL == "" && slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool {
+	undoGoesToPod := !r.Shipped() && r.Undo.URL == ""
+	return undoGoesToPod && slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool {
 		return (op.Spec.Type == v1alpha1.ScaleIn || op.Spec.Type == v1alpha1.SwapPods) && slices.ContainsFunc(op.Status.Instances, removed)
 	})
 }
 
-// shouldAbandonUndo reports whether to give up an undo that has failed for abandonAfter, and that the set's Policy no longer has.
+// shouldAbandonUndo reports whether to give up an undo that began at least abandonAfter ago and still fails. This process must have tried it.
+// An undo is never given up while the set's Policy has it. That does not protect the ACM's own actions: builtInAction has no Undo.
 func (in Input) shouldAbandonUndo(r *v1alpha1.ActionRecord) bool {
 	a := in.actionFor(r.Need)
 	orphaned := a == nil || a.Undo == nil || in.setOf(r.Set) == nil
@@ -227,7 +233,7 @@ func (in Input) shouldAbandonUndo(r *v1alpha1.ActionRecord) bool {
 	return orphaned && tried && r.Failure != "" && in.Now.Sub(r.UndoingSince.Time) >= abandonAfter
 }
 
-// scheduleTry adds the record to Due if its pause is over, and otherwise shortens Wait to the end of the pause.
+// scheduleTry adds the record to Due if it has no result yet or its pause is over. Otherwise it shortens Wait to the end of the pause.
 func (p *Plan) scheduleTry(in Input, r v1alpha1.ActionRecord) {
 	pause := defaultRepeat
 	if a := in.actionFor(r.Need); a != nil && a.RepeatSeconds > 0 {

@@ -21,7 +21,7 @@ func IsCurrent(r *v1alpha1.ActionRecord, needsSince map[string]metav1.Time) bool
 	return has && r.UndoingSince == nil && since.Equal(&r.Since)
 }
 
-// CalledAt returns since when the action's calls succeed for all its subjects, or zero while one does not.
+// CalledAt returns since when the action's calls succeed for all its subjects, or zero while one does not, or if the action has no record.
 func CalledAt(records []*v1alpha1.ActionRecord, action string) (at time.Time) {
 	for _, r := range records {
 		switch {

@@ -9,7 +9,8 @@ import (
 // maxRemoved is the CRD's limit. The oldest entries are dropped.
 const maxRemoved = 16
 
-// WithRemovals returns the list with the members that the records remove. A record ends with its step, but the removal lasts.
+// WithRemovals adds to the list the members that the records remove from their cluster, and returns it.
+// A record ends with its step, but the removal lasts.
 func WithRemovals(removed []v1alpha1.RemovedMember, records []v1alpha1.ActionRecord) []v1alpha1.RemovedMember {
 	for i := range records {
 		if r := &records[i]; r.Shipped() && r.Need.Action == "member.remove" {

@@ -8,10 +8,10 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// toCanaries returns the canary of each index that belongs to one. Canaries that list indices are served first, and of two that list
+// toCanaries returns the canary of each index that belongs to one. Canaries that list indices are assigned first, and of two that list
 // the same index the first gets it. A canary by count or percent keeps its members as long as its size allows. It grows by the highest free
 // indices, and shrinks by its own highest. Together such canaries leave at least one pod to the baseline.
-func toCanaries(set *v1alpha1.LiStatefulSet, wanted []int32, before map[int32]v1alpha1.StagedIndex) map[int32]string {
+func toCanaries(set *v1alpha1.LiStatefulSet, wanted []int32, stored map[int32]v1alpha1.StagedIndex) map[int32]string {
 	canaries := set.Spec.Canaries
 	if len(canaries) == 0 {
 		return nil
@@ -24,7 +24,7 @@ func toCanaries(set *v1alpha1.LiStatefulSet, wanted []int32, before map[int32]v1
 			}
 		}
 	}
-	assignable := len(wanted) - 1 - len(canaryOf)
+	assignable := len(wanted) - 1 - len(canaryOf) // one index is left to the baseline
 	stillNeeded := make([]int, len(canaries))
 	for i := range canaries {
 		stillNeeded[i] = canarySize(&canaries[i], len(wanted))
@@ -38,7 +38,7 @@ func toCanaries(set *v1alpha1.LiStatefulSet, wanted []int32, before map[int32]v1
 	}
 	for i := range canaries {
 		for _, index := range wanted {
-			if before[index].Canary == canaries[i].Name {
+			if stored[index].Canary == canaries[i].Name {
 				assignIfRoom(i, index)
 			}
 		}

@@ -76,9 +76,8 @@ func HasOperations(conditions []metav1.Condition) bool {
 // maxMessage keeps a condition's message readable; the API accepts 32 KiB.
 const maxMessage = 1024
 
-// problemConditions returns the conditions that can report a problem, Stalled first. Four are optional: ClaimsAsWanted needs PVCs,
-// ServiceFits a Service that does not fit, OverrideActive an override now or earlier, and
-// PolicyAccepted is copied from the operation controller.
+// problemConditions returns the conditions that can report a problem, Stalled first. Some are optional: ClaimsAsWanted needs PVCs,
+// ServiceFits a Service that does not fit, and OverrideActive an override now or earlier. Those in fromACM are copied from old, if they are there.
 func (v *view) problemConditions(old []metav1.Condition) []metav1.Condition {
 	all := []metav1.Condition{v.stalledCondition(), v.templateValidCondition(), v.agreedCondition(), v.facts.evictionGuarded}
 	if len(v.in.Set.Spec.VolumeClaimTemplates) > 0 {
@@ -102,7 +101,7 @@ func (v *view) problemConditions(old []metav1.Condition) []metav1.Condition {
 var fromACM = map[string]bool{v1alpha1.ConditionPolicyAccepted: true, v1alpha1.ConditionMembersVisible: true, v1alpha1.ConditionDrainable: true}
 
 // allConditions returns the problem conditions plus Ready and Reconciling, sorted by type. A condition whose status changes gets
-// Input.Now as its transition time.
+// Input.Now as its transition time. Those in fromACM are not changed.
 func (v *view) allConditions(old, problems []metav1.Condition, waitingFor string) []metav1.Condition {
 	stalled := problems[0] // problemConditions returns Stalled first
 	progress := []metav1.Condition{v.readyCondition(), v.reconcilingCondition(stalled, waitingFor)}

@@ -16,14 +16,14 @@ import (
 // failureRefresh is the requeue delay while a pod is overdue. The cause may change without a watch event.
 const failureRefresh = time.Minute
 
-// defaultDeadline is how many seconds a pod may take to become available unless the set says otherwise.
-const defaultDeadline = 600
+// defaultDeadlineSeconds is how many seconds a pod may take to become available unless the set says otherwise.
+const defaultDeadlineSeconds = 600
 
 // overduePods returns the pods past the progress deadline, and when to check again. A pod's time counts from when
 // it was last available. Each new Operation for the pod restarts that time.
-// A pod that the policy defers is overdue too if no step has changed its state for that long.
+// The first pod that the policy defers is overdue too, if no step of the set has changed its state within the deadline.
 func (v *view) overduePods() ([]cause.Failure, time.Time) {
-	deadline := time.Duration(ptr.Deref(v.in.Set.Spec.ProgressDeadlineSeconds, defaultDeadline)) * time.Second
+	deadline := time.Duration(ptr.Deref(v.in.Set.Spec.ProgressDeadlineSeconds, defaultDeadlineSeconds)) * time.Second
 	podByName := map[string]*corev1.Pod{}
 	for i := range v.in.Pods {
 		podByName[v.in.Pods[i].Name] = &v.in.Pods[i]

@@ -19,7 +19,7 @@ type Block struct {
 	name   string
 	number int32
 	wanted []indexrange.Range
-	// pods are its StatefulPods, ready its Pods that are Ready, and updated as in the status.
+	// pods counts its StatefulPods, ready its Pods that are Ready, and updated its share of status.updatedReplicas.
 	pods, ready, updated int32
 	// pending is true if an Operation is still to be created, or to end.
 	pending bool
@@ -31,7 +31,8 @@ type Block struct {
 	running      []string
 	// selectedBy are the names of the PDBs that select one of the block's Pods.
 	selectedBy []string
-	open       []v1alpha1.Operation
+	// open are the block's Operations that have not ended.
+	open []v1alpha1.Operation
 }
 
 // Basis returns a fingerprint of what Blocks depend on besides their own objects: the set, its Revisions and the PDBs.
@@ -73,8 +74,9 @@ func (in Input) withoutIdleIndices(indices []int32) []int32 {
 	return indices
 }
 
-// planIdleBlocks returns the blocks that the next reconcile may skip. There are none while the PodIndexes or the PVCs are to change, or
-// objects may be adopted. There are none in a stopped set, whose members are known from its PVCs, or under an override, which may name any Operation.
+// planIdleBlocks returns the blocks that the next reconcile may skip. There are none in a small set, while the baseline is invalid,
+// while the plan creates Revisions or changes PodIndexes, PVCs or the Scale, or while objects may be adopted.
+// There are none in a stopped set, whose members are known from its PVCs, or under an override, which may name any Operation.
 func planIdleBlocks(in Input, f facts, p Plan) map[string]*Block {
 	hasChanges := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.PVCs) > 0 || !p.Scale.Empty()
 	mayAdopt := len(in.Found.Indexes)+len(in.Found.StatefulPods) > 0
@@ -153,7 +155,7 @@ func summarizeBlock(number int32, part *Input, f facts) *Block {
 	v.countPods()
 	b.wanted = indexrange.Of(wanted)
 	b.updated = v.updated
-	b.pending = v.hasUnreservedWork()
+	b.pending = v.hasPendingWork()
 	b.revisionUses = countRevisionUses(*part)
 	b.references = referencedRevisions(*part)
 	for i := range part.StatefulPods {

@@ -23,7 +23,7 @@ type layout struct {
 	wanted []int32
 	// canary has the canary of each wanted index that belongs to one. The other indices are the baseline.
 	canary map[int32]string
-	// keptReserved are reserved indices that stay until every wanted one has been available.
+	// keptReserved are indices in spec.reservedIndices, or below ordinals.start, whose pods stay until every wanted index has been available.
 	keptReserved map[int32]bool
 	// restart is the id in spec.restart. It applies to the indices in restarted, or to all if that is empty.
 	restart   string
@@ -41,7 +41,8 @@ func (l layout) wantsIndex(index int32) bool {
 func toLayout(in Input, s desired) layout {
 	wanted, known := workload.Of(in.Set).Indices(in.Set, cmp.Or(s.indexLimit(in.IdleBlocks), stoppedIndexLimit(in.Set)))
 	if !known {
-		wanted = s.knownIndices(layout{}) // so that none is scaled in
+		// The guarded workload's indices are not known. Every existing index counts as wanted, so that none is scaled in.
+		wanted = s.knownIndices(layout{})
 	}
 	l := layout{set: in.Set, wanted: wanted}
 	l.canary = toCanaries(in.Set, l.wanted, s.stored)
@@ -67,8 +68,8 @@ func anchorBlock(in Input, s desired, l layout) (block int32, found bool) {
 	return highest / v1alpha1.BlockSize, found
 }
 
-// reservedIndicesToKeep returns the reserved indices that keep their pods until every wanted index has been available once. Indices below
-// ordinals.start count as reserved.
+// reservedIndicesToKeep returns the indices of spec.reservedIndices that keep their pods until every wanted index has been available once.
+// Indices below ordinals.start count as reserved. Only an index that is Present and has been available is kept.
 func reservedIndicesToKeep(in Input, s desired, wanted []int32) map[int32]bool {
 	reserved := sets.New(in.Set.Spec.ReservedIndices...)
 	first := in.Set.FirstIndex()

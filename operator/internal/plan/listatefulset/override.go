@@ -15,12 +15,13 @@ import (
 
 // overrideStatus is an override as the set's status shows it.
 type overrideStatus struct {
-	// given is nil when there is none, or it cannot be read. One that is unreadable has no effect.
-	given      *v1alpha1.Override
+	// given is the override in the annotation. It is nil if there is none, or override.Read rejects it.
+	given *v1alpha1.Override
+	// unreadable is why the annotation is invalid. It has no effect then, even if given is not nil.
 	unreadable error
 	inForce    bool
-	// idleChecks says which of the override's checks block nothing, and what blocks the steps instead.
-	idleChecks string
+	// unusedChecks says which of the override's checks block nothing, and what blocks the steps instead.
+	unusedChecks string
 }
 
 // readOverride reads the set's break-glass annotation. An override that lasts too long, or forces no fitting Operation, counts as unreadable.
@@ -33,7 +34,7 @@ func readOverride(set *v1alpha1.LiStatefulSet, operations []v1alpha1.Operation, 
 	}
 	o.unreadable = override.CheckForcedOperation(o.given, operations)
 	o.inForce = o.unreadable == nil
-	o.idleChecks = override.DescribeUnusedChecks(o.given, operations)
+	o.unusedChecks = override.DescribeUnusedChecks(o.given, operations)
 	return o
 }
 
@@ -53,8 +54,8 @@ func (o overrideStatus) toCondition(old *metav1.Condition) *metav1.Condition {
 		c = newCondition(v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, reasonOverrideUnreadable, o.unreadable.Error())
 	case o.inForce:
 		c = newCondition(v1alpha1.ConditionOverrideActive, metav1.ConditionTrue, reasonOverrideInForce, describeOverride(o.given))
-		if o.idleChecks != "" {
-			c.Message += "; " + o.idleChecks
+		if o.unusedChecks != "" {
+			c.Message += "; " + o.unusedChecks
 		}
 	case o.given != nil:
 		c = newCondition(v1alpha1.ConditionOverrideActive, metav1.ConditionFalse, reasonOverrideExpired, fmt.Sprintf(

@@ -36,25 +36,26 @@ type Input struct {
 	Marked map[types.UID]bool
 	// Pods of the set. They may be stale: they feed the status, and no Pod is removed on their account.
 	Pods []corev1.Pod
-	// Nodes are those of the pods that are down. They feed the status.
+	// Nodes are those of the pods that are down, and those that an open Operation takes pods from. They feed the status.
 	Nodes map[string]cause.Node
 	// IdleBlocks are the idle blocks of an earlier plan with the same Basis. Their objects are missing from the lists above.
 	// With idle blocks, only the statuses of the plan may be written.
 	IdleBlocks []*Block
-	// WholeUpTo is the Size up to which no block becomes idle.
+	// WholeUpTo is the number of StatefulPods (Size) up to which every reconcile reads the whole set, so that no block becomes idle.
 	WholeUpTo int
-	// Refused is the API server's last refusal of a write. Taken says which needed name another object has. Both may be empty.
+	// Refused and Taken are the API server's error for a write of the previous plan, or empty. Refused is for a rejected object,
+	// and Taken for a name that another object already has.
 	Refused, Taken string
 	Now            time.Time
 }
 
 // Plan is what should be written, in the order of its fields.
 type Plan struct {
-	// Stale: a PodIndex was made from a newer generation of the set. Nothing else is planned then.
+	// Stale is true if Input.Set is outdated: a PodIndex was written for a newer generation of the set. Nothing else is planned then.
 	Stale bool
 	// Adoption lists the objects to adopt. Nothing else is planned until the set owns them, or the API server has refused that.
 	Adoption Adoption
-	// Revisions to create: of templates that have none.
+	// Revisions are to be created, one for each template that has no Revision yet.
 	Revisions    []v1alpha1.Revision
 	IndexChanges IndexChanges
 	// Services and PDB are the objects to apply. Those that are up to date, or belong to somebody else, are left out.
@@ -74,7 +75,8 @@ type Plan struct {
 	// Status of the set, and whether it has to be written now. Otherwise at most once a second.
 	Status       v1alpha1.LiStatefulSetStatus
 	StatusUrgent bool
-	// StatusTransient: another controller's next write will outdate the status, so it is written only if it lasts.
+	// StatusTransient is true if another controller's next write will outdate the status. The controller then delays the write,
+	// and skips it if the status does not last.
 	StatusTransient bool
 	// RequeueAt is when the next deadline passes; zero if there is none.
 	RequeueAt time.Time

@@ -22,15 +22,15 @@ type pvcTemplate struct{ original, current pvcMetadata }
 
 // pvcTemplates returns the templates of the PVCs in use, by PVC name.
 func pvcTemplates(in Input) map[string]pvcTemplate {
-	now := map[string]pvcMetadata{}
+	current := map[string]pvcMetadata{}
 	for _, t := range in.Set.Spec.VolumeClaimTemplates {
-		now[t.Name] = pvcMetadata{t.Labels, t.Annotations}
+		current[t.Name] = pvcMetadata{t.Labels, t.Annotations}
 	}
 	all := map[string]pvcTemplate{}
 	for i := range in.StatefulPods {
 		for n, name := range statefulpod.PVCNames(&in.StatefulPods[i]) {
 			t := &in.StatefulPods[i].Spec.Claims[n]
-			all[name] = pvcTemplate{original: pvcMetadata{t.Labels, t.Annotations}, current: now[t.Name]}
+			all[name] = pvcTemplate{original: pvcMetadata{t.Labels, t.Annotations}, current: current[t.Name]}
 		}
 	}
 	return all
@@ -52,7 +52,7 @@ func syncPVCMetadata(c *corev1.PersistentVolumeClaim, t pvcTemplate) bool {
 	next := c.ObjectMeta.DeepCopy()
 	next.Labels = replaceEntries(c.Labels, lastApplied.Labels, t.current.Labels)
 	next.Annotations = replaceEntries(c.Annotations, lastApplied.Annotations, t.current.Annotations)
-	// The marks against pruning extend annotations that the template may have too.
+	// ProtectFromPruning adds options to annotations that the template may set too. Both sides get them, so that they do not count as a difference.
 	statefulpod.ProtectFromPruning(have)
 	statefulpod.ProtectFromPruning(next)
 	if !hasRecord && maps.Equal(have.Labels, next.Labels) && maps.Equal(have.Annotations, next.Annotations) {

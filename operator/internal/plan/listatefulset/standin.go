@@ -25,7 +25,7 @@ func namedRevision(in Input, name string) revisions {
 }
 
 // deferToWorkloadPDB plans no PDB for a guarded workload, and removes ours. It is for pods that have a PDB already, because Kubernetes
-// evicts no pod that has two. It is also for a workload without pods, where that is not known yet.
+// evicts no pod that has two. It is also for a workload without pods, because it is not known yet whether another PDB will select them.
 func deferToWorkloadPDB(mine *policyv1.PodDisruptionBudget, others []string) pdbChanges {
 	out := pdbChanges{evictionGuarded: newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionTrue, reasonGuarded, "there is no pod to evict")}
 	if len(others) > 0 {

@@ -11,7 +11,8 @@ import (
 // stopped, not empty: its pods return as the members that they were. Bootstrapping a new cluster could lose data that only one
 // member has. The result is empty for a set that does not reuse PVCs.
 func stoppedIndices(in Input) map[int32]bool {
-	// A set that comes back with too few pods for a majority is still stopped: no member has written without the others.
+	// Replicas above zero do not end the stop; an available pod does. So a set that comes back with too few pods for a majority is still
+	// stopped: no member has written without the others.
 	available := func(s v1alpha1.StatefulPod) bool { return s.Status.Available }
 	stopped := map[int32]bool{}
 	hasPodsInIdleBlocks := int(in.Size()) > len(in.StatefulPods) // all pods of an idle block are available

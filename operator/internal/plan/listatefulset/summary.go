@@ -61,24 +61,24 @@ var workingStates = map[v1alpha1.OperationType]string{
 	v1alpha1.SwapPods:   stateSwapping,
 }
 
-// reasonsInHeadline are the reasons that the headline already reports, through an Operation or an unavailable pod.
+// reasonsInHeadline are the reasons that a headline other than Stable already reports, through an Operation or an unavailable pod.
 var reasonsInHeadline = map[string]bool{reasonDenied: true, reasonPodRefused: true, reasonDeadline: true, reasonConflict: true}
 
 // toSummary returns the status's one-line summary. It includes every problem that needs a user, and the set is not Stable then.
 // Since is kept while the state, the pod and the code stay the same.
 func (v *view) toSummary(old v1alpha1.Summary, problems []metav1.Condition) v1alpha1.Summary {
 	s := v.toHeadline()
-	stable := s.State == stateStable
+	headlineIsStable := s.State == stateStable
 	for _, c := range problems {
 		if c.Type == v1alpha1.ConditionDrainable {
 			continue // it is about a drain that nobody has requested, so nothing waits
 		}
 		membersVisible := c.Type == v1alpha1.ConditionMembersVisible && c.Status != metav1.ConditionFalse
-		alreadyReported := strings.Contains(s.WaitingFor, c.Message) || (reasonsInHeadline[c.Reason] && !stable)
+		alreadyReported := strings.Contains(s.WaitingFor, c.Message) || (reasonsInHeadline[c.Reason] && !headlineIsStable)
 		if membersVisible || needsNoAction[c.Reason] || alreadyReported {
 			continue
 		}
-		if stable {
+		if headlineIsStable {
 			s.State = stateWaiting
 		}
 		if s.WaitingFor != "" {
@@ -194,7 +194,7 @@ func (v *view) pendingState() string {
 	return stateUpdating
 }
 
-// isPaused reports whether every open Operation is held by the set's pause.
+// isPaused reports whether the set has open Operations, and its pause holds all of them.
 func (v *view) isPaused() bool {
 	switch v.in.Set.Spec.Paused {
 	case v1alpha1.PausedAll:

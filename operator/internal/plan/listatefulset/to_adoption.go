@@ -131,8 +131,8 @@ func sortByAdoptionOrder(statefulPods []v1alpha1.StatefulPod) []*v1alpha1.Statef
 	return list
 }
 
-// adoptionObstacle returns why an ownerless StatefulPod is not adopted, and what to do; "" if it fits. An adopted pod starts at
-// once, so it must be alone on its index, and its own PVCs must exist.
+// adoptionObstacle returns why an ownerless StatefulPod is not adopted, and what to do; "" if it fits. It must have the set's
+// application and kind of workload, and be alone on its index. A running one starts at once, so its own PVCs must exist, unless it is guarded.
 func adoptionObstacle(in Input, adopted []v1alpha1.StatefulPod, p *v1alpha1.StatefulPod) string {
 	deleteAdvice := "delete it: kubectl delete statefulpod " + p.Name
 	if p.Spec.Application != in.Set.ApplicationName() {

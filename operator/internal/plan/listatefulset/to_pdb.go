@@ -46,7 +46,8 @@ func planPDB(in Input) pdbChanges {
 		}
 	}
 	slices.Sort(others)
-	hasNoPods := len(in.Pods) == 0 && int(in.Size()) == len(in.StatefulPods)
+	hasPodsInIdleBlocks := int(in.Size()) != len(in.StatefulPods)
+	hasNoPods := len(in.Pods) == 0 && !hasPodsInIdleBlocks
 	tooEarlyToCreate := mine == nil && hasNoPods
 	if !workload.Of(in.Set).Creates() && (len(others) > 0 || tooEarlyToCreate) {
 		return deferToWorkloadPDB(mine, others)
@@ -133,9 +134,11 @@ func newPDB(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 	}}
 }
 
-// adaptPDBForStandIn prepares a stand-in's PDB for a suspension or an uninstall. The label lets people delete all such PDBs at once.
-// An operator for one namespace does not know the installation. Its PDB stays, and must follow the StatefulSet's replicas by itself:
-// after a scale-in, its minAvailable would block every drain. While pods are still to leave, only minAvailable counts them.
+// adaptPDBForStandIn prepares a stand-in's PDB for a suspension or an uninstall. It leaves the PDB of any other set as it is.
+//   - The installation becomes the owner, if it is known. An operator for one namespace does not know it, so its PDBs outlive an uninstall.
+//   - The label lets people delete all such PDBs at once.
+//   - A StatefulSet's Managed PDB gets maxUnavailable 1, which follows the replicas without the operator. After a scale-in, an outdated
+//     minAvailable would block every drain. While pods are still to leave, the PDB keeps minAvailable, because only that counts them.
 func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 	if workload.Of(in.Set).Creates() {
 		return

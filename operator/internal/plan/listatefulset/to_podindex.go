@@ -24,7 +24,9 @@ func (s IndexChanges) Empty() bool { return len(s.Create) == 0 && len(s.Update) 
 
 // desired is the desired state as it is stored in the PodIndexes.
 type desired struct {
+	// blocks has the PodIndexes that were read, by block number.
 	blocks map[int32]*v1alpha1.PodIndex
+	// stored has the entries of all blocks, by index.
 	stored map[int32]v1alpha1.StagedIndex
 	// statefulPods has the newest StatefulPod of each index.
 	statefulPods map[int32]*v1alpha1.StatefulPod
@@ -77,7 +79,7 @@ func (s desired) indexLimit(idle []*Block) int32 {
 }
 
 // toPodIndexes makes each wanted index Present, with its Revision and restart id. Every other known index becomes
-// Absent. It never touches spec.maintenance.
+// Absent, except those in keptReserved. It never touches spec.maintenance.
 func toPodIndexes(in Input, s desired, l layout, r revisions) IndexChanges {
 	next := map[int32][]v1alpha1.StagedIndex{}
 	for _, i := range s.knownIndices(l) {
@@ -154,7 +156,7 @@ func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedInde
 }
 
 // restartOf returns the id of the last restart that was requested for the index. A recreated pod gets the id that is requested
-// now, so that it is not restarted again.
+// now, so that it is not restarted again. A restart to grow the pod's volumes may replace the id; see remounts.restartID.
 func restartOf(i int32, s desired, l layout) string {
 	old := s.stored[i]
 	pod := s.statefulPods[i]

@@ -95,7 +95,7 @@ func usedPVCNames(statefulPods []v1alpha1.StatefulPod) map[string]bool {
 	return used
 }
 
-// pvcsAsWantedCondition returns the condition ClaimsAsWanted. It is False if a PVC is being deleted, or is smaller than its template.
+// pvcsAsWantedCondition returns the condition ClaimsAsWanted. It is False if a PVC is being deleted, or describePVCLag reports one.
 func pvcsAsWantedCondition(in Input) metav1.Condition {
 	wanted := map[string]*v1alpha1.VolumeClaimTemplate{}
 	for i := range in.Set.Spec.VolumeClaimTemplates {
@@ -123,7 +123,8 @@ func pvcsAsWantedCondition(in Input) metav1.Condition {
 	return newCondition(v1alpha1.ConditionClaimsAsWanted, metav1.ConditionTrue, reasonPVCsAsWanted, "")
 }
 
-// describePVCLag returns which PVC of a StatefulPod is smaller than its template, or what its expansion waits for; "" if none is.
+// describePVCLag returns the message of the StatefulPod's condition ClaimsReady if that is False, such as what an expansion waits for.
+// Otherwise it returns which PVC is smaller than its template, or "" if none is.
 func describePVCLag(p *v1alpha1.StatefulPod, wanted map[string]*v1alpha1.VolumeClaimTemplate) string {
 	if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionClaimsReady); c != nil && c.Status == metav1.ConditionFalse && c.Message != "" {
 		return p.Name + ": " + c.Message

@@ -12,9 +12,9 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// onlineGrowth is how long a node gets to grow a file system that is in use. A kubelet tries at the Pod's next sync, within about
+// onlineResizeTimeout is how long a node gets to grow a file system that is in use. A kubelet tries at the Pod's next sync, within about
 // its syncFrequency of one minute. A PVC does not tell whether its driver can do that.
-const onlineGrowth = 3 * time.Minute
+const onlineResizeTimeout = 3 * time.Minute
 
 // remountID matches the restart id for growing volumes. Its first checksum is that of their sizes, so that a pod restarts only once for a size
 // even if that does not help. The second is that of the id in spec.restart, which this id replaces.
@@ -22,13 +22,13 @@ var remountID = regexp.MustCompile(`^grow-([0-9a-f]{8})-([0-9a-f]{8})$`)
 
 // remounts are the pods whose file systems grow only when they are mounted again.
 type remounts struct {
-	// sizes has the checksum of each pod that is due, by index.
+	// sizes has, by index, the checksum of the PVC sizes of each pod whose restart is due.
 	sizes map[int32]string
-	// next is when another pod is due; zero for never.
+	// next is when the restart of another pod is due; zero for never.
 	next time.Time
 }
 
-// toRemounts finds the pods whose file systems have waited longer than onlineGrowth to be resized.
+// toRemounts finds the pods whose file systems have waited longer than onlineResizeTimeout to be resized.
 func toRemounts(in Input, s desired) remounts {
 	out := remounts{sizes: map[int32]string{}}
 	growing := map[string]*corev1.PersistentVolumeClaim{}
@@ -46,8 +46,8 @@ func toRemounts(in Input, s desired) remounts {
 		switch {
 		case !waits:
 			// The pod has no growing PVC, or one that a restart would not resize.
-		case in.Now.Before(since.Add(onlineGrowth)):
-			out.next = earlierDeadline(out.next, since.Add(onlineGrowth))
+		case in.Now.Before(since.Add(onlineResizeTimeout)):
+			out.next = earlierDeadline(out.next, since.Add(onlineResizeTimeout))
 		default:
 			sizes := ""
 			for i := range p.Spec.Claims {

@@ -24,7 +24,7 @@ type revisions struct {
 	baseline revision
 	// canaries has each canary's revision by name. That of a canary with an invalid template has no update.
 	canaries map[string]revision
-	// create are the Revisions to make.
+	// create are the Revisions to create.
 	create []v1alpha1.Revision
 	// problem says why the baseline cannot be used; canaryProblem says why a canary cannot.
 	problem, canaryProblem *specProblem
@@ -34,7 +34,7 @@ type revisions struct {
 type revision struct {
 	// update is the Revision wanted; empty while there is none.
 	update string
-	// equal holds every Revision of the same content: a pod on any of them is up to date.
+	// equal holds every Revision of the same content, and those that includeRestartMarked adds: a pod on any of them is up to date.
 	equal map[string]bool
 	// template is its content.
 	template Template
@@ -150,17 +150,17 @@ func (a *archive) listNames() string {
 	return strings.Join(names, ", ")
 }
 
-// findOrCreate returns the Revision of a template. Of several equal ones it prefers last, and then one in use. If there is
-// none, it plans to create one.
-func (a *archive) findOrCreate(t Template, last string) revision {
+// findOrCreate returns the Revision of a template. Of several equal ones it prefers the one named preferred, and then one that
+// a PodIndex names. If there is none, it plans to create one.
+func (a *archive) findOrCreate(t Template, preferred string) revision {
 	r := revision{equal: map[string]bool{}, template: t}
 	equal := a.byContent[string(t.Canonical)]
 	for _, n := range equal {
 		r.equal[n] = true
 	}
 	switch {
-	case r.equal[last]:
-		r.update = last
+	case r.equal[preferred]:
+		r.update = preferred
 	case len(equal) > 0:
 		inUse := slices.DeleteFunc(slices.Clone(equal), func(n string) bool { return !a.desired[n] })
 		r.update = shortestName(inUse)
@@ -207,8 +207,8 @@ func NewRevision(set *v1alpha1.LiStatefulSet, canonical []byte, attempt int) *v1
 	}
 }
 
-// wantedOf returns the revision for the members of a canary, or the baseline if canary is empty.
-func (r revisions) wantedOf(canary string) revision {
+// wantedForCanary returns the revision for the members of a canary, or the baseline if canary is empty.
+func (r revisions) wantedForCanary(canary string) revision {
 	if canary == "" {
 		return r.baseline
 	}
@@ -216,18 +216,18 @@ func (r revisions) wantedOf(canary string) revision {
 }
 
 // revisionFor returns the Revision that an index should run. The index keeps its Revision if that has the wanted content, or if
-// its canary's template is invalid.
-func (r revisions) revisionFor(canary string, desired v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
-	want := r.wantedOf(canary)
+// its canary's template is invalid. stored is its entry in the PodIndex, and pod may be nil.
+func (r revisions) revisionFor(canary string, stored v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
+	want := r.wantedForCanary(canary)
 	switch {
-	case want.equal[desired.Revision]:
-		return desired.Revision
+	case want.equal[stored.Revision]:
+		return stored.Revision
 	case pod != nil && want.equal[pod.Spec.Revision]:
 		return pod.Spec.Revision
 	case want.update != "":
 		return want.update
-	case desired.Revision != "":
-		return desired.Revision
+	case stored.Revision != "":
+		return stored.Revision
 	case pod != nil:
 		return pod.Spec.Revision
 	}

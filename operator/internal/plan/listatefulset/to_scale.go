@@ -21,7 +21,8 @@ import (
 // another. So the first StatefulPod has the set's replicas, and the others 0. While the first Pod is missing, Kubernetes expects
 // no pod, and then allows no eviction (updatePdbStatus).
 type Scale struct {
-	// StatefulPods whose spec.replicas changes. The first one comes first, so that too many are expected in between.
+	// StatefulPods whose spec.replicas changes. That of the lowest wanted index is written first, so that between two writes
+	// Kubernetes expects too many pods, not too few.
 	StatefulPods []v1alpha1.StatefulPod
 	// Pod is to be annotated with Mark; nil if none. The disruption controller watches Pods, and not their controllers.
 	Pod  *corev1.Pod

@@ -49,7 +49,8 @@ type view struct {
 	open []*v1alpha1.Operation
 	// late are the pods that are past the progress deadline.
 	late []cause.Failure
-	// pending is true if a Revision, a PodIndex or an Operation is still to be written.
+	// pending is true if a Revision, a PodIndex or an Operation is still to be written, or a StatefulPod differs from its PodIndex entry.
+	// It is false while the baseline is invalid.
 	pending bool
 	// conflict says how the application's sets disagree; empty if they agree.
 	conflict string
@@ -64,6 +65,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 	if o := v.override.activeOverride(); o != nil {
 		again = earlierDeadline(again, o.Until.Time)
 	} else if o := v.override.given; override.TooLong(o, in.Now) != nil {
+		// The override comes into force once its end is no more than override.Longest ahead.
 		again = earlierDeadline(again, o.Until.Add(-override.Longest))
 	}
 	old := in.Set.Status
@@ -136,7 +138,7 @@ func newView(in Input, f facts) *view {
 			v.open = append(v.open, &in.Operations[i])
 		}
 	}
-	v.pending = len(f.revisions.create) > 0 || !f.indexChanges.Empty() || v.hasUnreservedWork()
+	v.pending = len(f.revisions.create) > 0 || !f.indexChanges.Empty() || v.hasPendingWork()
 	for _, b := range in.IdleBlocks {
 		v.exist = v.exist + b.pods
 		v.available = v.available + b.pods
@@ -185,7 +187,7 @@ func (v *view) countPods() {
 			continue
 		}
 		if countsAsAvailable(p) {
-			equal := v.facts.revisions.wantedOf(v.facts.layout.canary[p.Spec.Index]).equal
+			equal := v.facts.revisions.wantedForCanary(v.facts.layout.canary[p.Spec.Index]).equal
 			available[p.Spec.Index] = true
 			if equal[p.Status.PodRevision] && equal[p.Spec.Revision] {
 				updated[p.Spec.Index] = true
@@ -247,8 +249,8 @@ func countsAsAvailable(p *v1alpha1.StatefulPod) bool {
 	return p.Status.Available && !leaving
 }
 
-// hasUnreservedWork reports whether a PodIndex is not reconciled yet, or differs from its StatefulPods.
-func (v *view) hasUnreservedWork() bool {
+// hasPendingWork reports whether a PodIndex is not reconciled yet, or differs from its StatefulPods.
+func (v *view) hasPendingWork() bool {
 	for i := range v.in.Indexes {
 		x := &v.in.Indexes[i]
 		if x.Status.ObservedGeneration != x.Generation {

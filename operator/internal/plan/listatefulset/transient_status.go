@@ -24,7 +24,7 @@ func isTransientStatus(in Input, next v1alpha1.LiStatefulSetStatus) bool {
 	return drainLags && equality.Semantic.DeepEqual(withoutProgress(stored), withoutProgress(next))
 }
 
-// withoutProgress returns the part of a status that no drain changes. Other controllers decide on that part, so it never waits.
+// withoutProgress returns the part of a status that no drain changes. Other controllers decide on that part, so its write is never delayed.
 func withoutProgress(s v1alpha1.LiStatefulSetStatus) v1alpha1.LiStatefulSetStatus {
 	s.ReadyReplicas = 0
 	s.AvailableReplicas = 0
@@ -37,7 +37,8 @@ func withoutProgress(s v1alpha1.LiStatefulSetStatus) v1alpha1.LiStatefulSetStatu
 	return s
 }
 
-// podIndexLagsDrain reports whether a PodIndex has yet to process a maintenance request, or to release a disruption that has ended.
+// podIndexLagsDrain reports whether no Operation is open, and a PodIndex has yet to process a maintenance request, or still reserves a
+// disruption. The Operation of that disruption has ended, or is not seen yet.
 func podIndexLagsDrain(in Input) bool {
 	if slices.ContainsFunc(in.Operations, func(op v1alpha1.Operation) bool { return !op.Ended() }) {
 		return false

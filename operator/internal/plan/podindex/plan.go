@@ -42,15 +42,15 @@ type Plan struct {
 	// Status is the new ledger. Reserved are its new Operations, to be created once it is stored.
 	Status   v1alpha1.PodIndexStatus
 	Reserved []v1alpha1.Operation
-	// StatusUrgent is true if the ledger must be written now. Otherwise at most once a second.
+	// StatusUrgent is true if the write of the ledger is exempt from the limit of one write a second. StatusNotBefore still applies.
 	StatusUrgent bool
-	// StatusNotBefore is until when the ledger is not worth a write; zero if it is.
+	// StatusNotBefore is the time until which the write of the ledger is delayed, or zero for no delay. See postponedUntil.
 	StatusNotBefore time.Time
 	// Expired are complete Operations that were kept long enough, oldest first.
 	Expired []v1alpha1.Operation
 	// RequeueAt is when the next complete Operation expires; zero for never.
 	RequeueAt time.Time
-	// WaitsForScaleIn is true if an absent index waits for the scale-in of another block to end.
+	// WaitsForScaleIn is true if an absent index of this block waits for another scale-in, which may be in any block.
 	WaitsForScaleIn bool
 }
 
@@ -89,7 +89,7 @@ func NeedsWholeSet(in Input) bool {
 type ledger struct {
 	in           Input
 	statefulPods map[int32]*v1alpha1.StatefulPod
-	// leftovers is what each index has left behind in PVCs.
+	// leftovers has the replacement numbers of each index's PVCs, whether or not a pod uses them.
 	leftovers    map[int32]leftBehind
 	ops          map[string]*v1alpha1.Operation
 	reservations []v1alpha1.Claim
@@ -190,6 +190,7 @@ func (l *ledger) isReserved(t v1alpha1.OperationType, index int32) bool {
 	return hasReservation(l.reservations, t, index)
 }
 
+// hasReservation is isReserved for the reservations of any block.
 func hasReservation(reservations []v1alpha1.Claim, t v1alpha1.OperationType, index int32) bool {
 	for i := range reservations {
 		if reservations[i].Type == t && reservations[i].Cause != v1alpha1.CauseRebuild && reservesIndex(&reservations[i], index) {

@@ -35,7 +35,8 @@ func (l *ledger) expiredOperations() ([]v1alpha1.Operation, time.Time) {
 		})
 		for i := range ops {
 			end := completedAt(&ops[i]).Add(keepFor)
-			if i < len(ops)-keepPerType || !end.After(l.in.Now) {
+			exceedsCount := i < len(ops)-keepPerType
+			if exceedsCount || !end.After(l.in.Now) {
 				expired = append(expired, ops[i])
 			} else if next.IsZero() || end.Before(next) {
 				next = end
@@ -54,8 +55,8 @@ func completedAt(op *v1alpha1.Operation) time.Time {
 	return op.CreationTimestamp.Time
 }
 
-// hasDropped reports whether the stored ledger has given out the Operation's number and no longer lists it. A stale ledger does not have the
-// number yet.
+// hasDropped reports whether the stored ledger once reserved the Operation and no longer lists it. A ledger with a lower sequence number than
+// the Operation's is stale: it does not list the Operation yet.
 func (l *ledger) hasDropped(name string) bool {
 	sequence, err := sequenceNumberOf(name)
 	if err != nil || sequence > l.in.Index.Status.Sequence {

@@ -11,7 +11,8 @@ import (
 )
 
 // addMaintenance adds the instances for the maintenance requests to wanted: a disruption for temporary maintenance, a swap for a retired or
-// lost node. The pods of one node share an Operation. It returns the Operations' deadlines.
+// lost node, and a swap for a surplus pod (isSurplusOnNode). The pods of one node with the same operationKey share an Operation.
+// It returns the earliest deadline of each Operation.
 func (l *ledger) addMaintenance(wanted map[operationKey][]v1alpha1.ClaimedInstance) map[operationKey]*metav1.Time {
 	deadlines := map[operationKey]*metav1.Time{}
 	for n := range l.in.Index.Spec.Maintenance {
@@ -80,13 +81,13 @@ func (l *ledger) isSurplusOnNode(request *v1alpha1.MaintenanceWish) bool {
 	if d == nil || d.NodeGroup != v1alpha1.NodeGroupSwap || !request.Emptied {
 		return false
 	}
-	var lower int32
+	var lowerIndicesOnNode int32
 	for i := range l.in.StatefulPods {
 		if s := &l.in.StatefulPods[i]; s.Spec.Index < request.Index && maintenance.On(s, request.Node) {
-			lower++
+			lowerIndicesOnNode++
 		}
 	}
-	return lower >= l.maxUnavailable()
+	return lowerIndicesOnNode >= l.maxUnavailable()
 }
 
 // maxUnavailable returns the hard cap of the whole set, over all its blocks.

@@ -24,8 +24,9 @@ type operationKey struct {
 }
 
 // reserveOperations reserves every index that differs from its desired state, unless a reservation of the same type holds it. It
-// returns whether an index has to wait for the scale-in of another block.
-func (l *ledger) reserveOperations() (waitsForOtherBlock bool) {
+// also reserves for maintenance requests and rebuilds, and at most one scale-in. It returns whether an absent index gets no scale-in
+// now because it waits for another one, in this block or any other.
+func (l *ledger) reserveOperations() (waitsForScaleIn bool) {
 	wanted := map[operationKey][]v1alpha1.ClaimedInstance{}
 	for _, e := range l.in.Index.Spec.Indices {
 		key, ok := l.neededOperation(e)
@@ -44,7 +45,7 @@ func (l *ledger) reserveOperations() (waitsForOtherBlock bool) {
 	if ok {
 		wanted[operationKey{kind: v1alpha1.ScaleIn, cause: v1alpha1.CauseEdit}] = []v1alpha1.ClaimedInstance{l.instanceAt(index)}
 	} else {
-		waitsForOtherBlock = waitsForTurn
+		waitsForScaleIn = waitsForTurn
 	}
 	for _, key := range sortedKeys(wanted) {
 		l.sequence++
@@ -56,23 +57,26 @@ func (l *ledger) reserveOperations() (waitsForOtherBlock bool) {
 		})
 	}
 	l.reservations = append(l.reservations, l.newReservations...)
-	return waitsForOtherBlock
+	return waitsForScaleIn
 }
 
 // neededOperation returns the Operation that would bring a present index to its desired state, if it needs one now.
 func (l *ledger) neededOperation(e v1alpha1.StagedIndex) (operationKey, bool) {
 	pod := l.statefulPods[e.Index]
+	isBeingSwapped := l.isReserved(v1alpha1.SwapPods, e.Index)
+	isStopped := pod != nil && pod.Spec.State == v1alpha1.Stopped
 	switch {
 	case e.Presence != v1alpha1.Present:
 		return operationKey{}, false
 	case !workload.Of(l.in.Set).Creates() && guardedPodNeedsNoOperation(e, pod):
 		return operationKey{}, false
-	case pod != nil && needsRestore(pod) && (pod.Spec.Revision == e.Revision || l.isReserved(v1alpha1.SwapPods, e.Index)):
+	case pod != nil && needsRestore(pod) && (pod.Spec.Revision == e.Revision || isBeingSwapped):
+		// The lost Pod returns at the Revision that it had. With another desired Revision and no swap, a later case applies.
 		return operationKey{kind: v1alpha1.ScaleOut, cause: v1alpha1.CauseRestore, target: v1alpha1.Target{Revision: pod.Spec.Revision, Restart: pod.Spec.Restart}}, true
-	case l.isReserved(v1alpha1.SwapPods, e.Index), pod != nil && pod.Spec.State == v1alpha1.Stopped && l.isReserved(v1alpha1.Disrupt, e.Index):
+	case isBeingSwapped, isStopped && l.isReserved(v1alpha1.Disrupt, e.Index):
 		// The pod is being swapped, or is stopped and waits for its node. Any other change comes afterwards.
 		return operationKey{}, false
-	case pod == nil || pod.Spec.State == v1alpha1.Stopped:
+	case pod == nil || isStopped:
 		// An open scale-in of the index ends first, and deletes the StatefulPod. The scale-out is a new Operation after that.
 		// The new pod gets the latest restart id, so that it is not restarted for that id.
 		return operationKey{kind: v1alpha1.ScaleOut, cause: v1alpha1.CauseEdit, target: v1alpha1.Target{Revision: e.Revision, Restart: e.Restart}},
@@ -119,7 +123,7 @@ func deploymentCause(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) string {
 // nextScaleIn picks the set's next index to remove, if it is in this block; firstToRemove ranks the candidates. A set has one open
 // scale-in, unless its policy lets several pods prepare. A candidate that is down may exceed that limit, since the open scale-ins of
 // available pods may be waiting for its removal. No further scale-in opens while an open one removes a pod that is down.
-// waitsForTurn is true if this block has a candidate whose turn has not come.
+// waitsForTurn is true if this block has a candidate, but another block's candidate goes first or one of these limits applies.
 func (l *ledger) nextScaleIn() (index int32, ok, waitsForTurn bool) {
 	var nextOfSet, nextOfBlock *v1alpha1.StatefulPod
 	openCount := int32(0)
@@ -263,12 +267,12 @@ func hasIncarnationEntry(x *v1alpha1.PodIndex, index int32) bool {
 	return slices.ContainsFunc(x.Status.Incarnations, func(i v1alpha1.IndexIncarnation) bool { return i.Index == index })
 }
 
-// leftBehind is what the existing PVCs show about an index.
+// leftBehind has the replacement numbers in the labels of one index's PVCs.
 type leftBehind struct {
 	// highest is the highest replacement number that has a PVC.
 	highest int32
 	// data is the highest replacement number whose PVCs hold the index's data. A replacement that was never available
-	// has at most a part of the data.
+	// has at most a part of the data. hasData is false if all PVCs are of such replacements.
 	data    int32
 	hasData bool
 }

@@ -60,17 +60,18 @@ func (l *ledger) postponedUntil(next v1alpha1.PodIndexStatus) time.Time {
 	return time.Time{}
 }
 
-// isSettled reports whether a present index is available as wanted and nothing is open for it.
+// isSettled reports whether a present index has an available, running pod, needs no Operation, and has no reservation.
 func (l *ledger) isSettled(e v1alpha1.StagedIndex) bool {
 	pod := l.statefulPods[e.Index]
-	_, differs := l.neededOperation(e)
-	if differs || pod == nil || !pod.Status.Available || pod.Spec.State != v1alpha1.Running {
+	_, needsOperation := l.neededOperation(e)
+	if needsOperation || pod == nil || !pod.Status.Available || pod.Spec.State != v1alpha1.Running {
 		return false
 	}
 	return !slices.ContainsFunc(l.reservations, func(c v1alpha1.Claim) bool { return reservesIndex(&c, e.Index) })
 }
 
-// highestIncarnations returns the highest replacement number of each index. Number 0 needs an entry only if PVCs are not reused.
+// highestIncarnations returns the highest replacement number of each index. Number 0 needs an entry only if PVCs are not reused:
+// mayHaveExisted then reads from the entry that the index has had a pod.
 func (l *ledger) highestIncarnations() []v1alpha1.IndexIncarnation {
 	highest := map[int32]int32{}
 	for _, i := range l.in.Index.Status.Incarnations {
