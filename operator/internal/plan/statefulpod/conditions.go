@@ -83,8 +83,8 @@ func NeedsToRejoin(spod *v1alpha1.StatefulPod) bool {
 	return spod.Spec.AskedToLeave != "" && spod.Spec.State == v1alpha1.Running && c != nil && c.Reason == reasonCrashes
 }
 
-// TerminatingPVCs returns the status message about PVCs that are being deleted, or "" if there are none. Their data is
-// lost when the Pod stops.
+// TerminatingPVCs returns the status message about PVCs that would block a new Pod, or "" if there are none. Usually they are being
+// deleted, and their data is lost when the Pod stops. comparePVCs has the other cases.
 func TerminatingPVCs(spod *v1alpha1.StatefulPod) string {
 	c := meta.FindStatusCondition(spod.Status.Conditions, v1alpha1.ConditionClaimsReady)
 	if c == nil || c.Status == metav1.ConditionTrue || c.Reason != reasonPVCsWaiting {
@@ -102,13 +102,13 @@ func (w conditionWriter) setPodLost(pod *corev1.Pod, a Availability) {
 	cause := describePodLoss(current, pod)
 	needsApproval := recreationNeedsApproval(current.StatefulPod)
 	restored := a.Available || (w.in.StatefulPod.Spec.RestoreNeedsApproval && pod != nil)
-	known := meta.FindStatusCondition(w.next.Conditions, v1alpha1.ConditionPodLost)
+	previous := meta.FindStatusCondition(w.next.Conditions, v1alpha1.ConditionPodLost)
 	switch {
 	case cause != "" && needsApproval:
 		w.setCondition(v1alpha1.ConditionPodLost, metav1.ConditionTrue, reasonAwaitsApproval, cause+"; it is recreated once that is approved (spec.restore of its set)")
 	case cause != "":
 		w.setCondition(v1alpha1.ConditionPodLost, metav1.ConditionTrue, reasonRemoved, cause)
-	case known != nil && restored:
+	case previous != nil && restored:
 		w.setCondition(v1alpha1.ConditionPodLost, metav1.ConditionFalse, reasonPodExists, "")
 	}
 }

@@ -75,7 +75,7 @@ type Refusal struct {
 	Until time.Time
 }
 
-// Verb is the one thing to do to the Pod, or to the PVCs that are deleted.
+// Verb names a Plan's main write: to the Pod, to PVCs, or to a PV.
 type Verb string
 
 // Verbs.
@@ -86,7 +86,8 @@ const (
 	CreatePod Verb = "create"
 	// DeletePod deletes the Pod, exactly as approved.
 	DeletePod Verb = "delete"
-	// ClearPod deletes a Pod that has ended or can never start, so that it is recreated.
+	// ClearPod deletes a Pod without an approval, so that it is recreated. The Pod has ended, is unscheduled and needlessly avoids a node
+	// or lacks a PVC, or blocks the deletion of a PVC in the rollback of a rebuild.
 	ClearPod Verb = "clear"
 	// ForcePod deletes a Pod whose node is proven to run nothing anymore, without waiting for that node.
 	ForcePod Verb = "force"
@@ -129,6 +130,7 @@ type Object interface {
 type Plan struct {
 	Verb Verb
 	// Decision is the approval that the write needs; empty if it needs none, or continues a step that has begun.
+	// For Abandon and AbandonPVCDeletion, it is the value of the annotation to write.
 	Decision string
 	// CreatePVCs are the PVCs to create before any other write.
 	CreatePVCs []*corev1.PersistentVolumeClaim
@@ -149,7 +151,7 @@ type Plan struct {
 	Unknown unknownfields.Fields
 	// Restores is true if the Pod to create replaces one that was lost without an approval.
 	Restores bool
-	// Wait says what the Pod's creation, or a step, waits for; empty when for nothing.
+	// Wait says what the Pod's creation, or a step, waits for. It is empty if nothing waits.
 	Wait string
 	// Impossible says why what was granted cannot be done as granted.
 	Impossible string

@@ -226,6 +226,7 @@ func (r *rebuilder) replaceVolumes() {
 		r.awaitNewPod()
 		return
 	}
+	// The phase is Preparing, Prepared or Interrupted.
 	if retained {
 		r.status.Problem = ""
 		r.deleteUnderGrant(intact)
@@ -272,8 +273,8 @@ func (r *rebuilder) withRetainPolicy(volume *corev1.PersistentVolume) *corev1.Pe
 	next := volume.DeepCopy()
 	policy := volume.Spec.PersistentVolumeReclaimPolicy
 	// An earlier rebuild may have ended because its workload was no longer guarded, and have left Retain behind.
-	isNoted := policy == corev1.PersistentVolumeReclaimRetain && metav1.HasAnnotation(volume.ObjectMeta, v1alpha1.AnnotationReclaimPolicy)
-	if !isNoted {
+	hasFormerPolicy := policy == corev1.PersistentVolumeReclaimRetain && metav1.HasAnnotation(volume.ObjectMeta, v1alpha1.AnnotationReclaimPolicy)
+	if !hasFormerPolicy {
 		metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationReclaimPolicy, string(policy))
 	}
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationRetainedFor, r.spec.ID)
@@ -299,9 +300,11 @@ func (r *rebuilder) changeVolume(from, to *corev1.PersistentVolume) {
 	r.plan.To = to
 }
 
-// deleteUnderGrant plans to delete the PVCs and the Pod while the approval is usable. After that it marks the grant as impossible,
-// so that the grant is revoked and the policy is asked again.
-// With no pvcs, it deletes only the Pod.
+// deleteUnderGrant plans to delete the PVCs and the Pod, if this rebuild has an open grant with a usable approval. With no pvcs, it
+// deletes only the Pod.
+//
+// Where it cannot delete, it abandons the deletes that may be in flight, first on the PVCs. If the evaluated Pod is terminating or gone,
+// it then marks the grant as impossible, so that the grant is revoked and the policy is asked again.
 func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 	g := openOwnGrant(r.StatefulPod)
 	if g == nil || g.Rebuild != r.spec.ID || r.StatefulPod.Status.Impossible == g.Decision {

@@ -147,7 +147,8 @@ func (r *rebuilder) bindUnboundPVC() bool {
 	return false
 }
 
-// discardNewPVC deletes a PVC that has another volume. That PV is retained first, since the member may have written to it.
+// discardNewPVC plans the next write towards deleting a new PVC that has another PV than the old one. The member may have written to
+// that PV. So the PV is first listed in KeptVolumes, then retained, and only then is the PVC deleted.
 func (r *rebuilder) discardNewPVC() bool {
 	for _, old := range r.volumesToRestore() {
 		pvc := r.pvcNamed(old.Claim)
@@ -190,7 +191,8 @@ func (r *rebuilder) awaitsBinding() bool {
 	return slices.ContainsFunc(r.volumesToRestore(), func(old v1alpha1.OldVolume) bool { return !r.isRestored(old) })
 }
 
-// markOldVolume annotates a PVC whose class or size differs from that of its restored PV, so that `rebuild --all` still finds it.
+// markOldVolume annotates a recreated PVC whose class or request differs from the old PVC's. Its spec then does not describe its
+// restored PV, and `rebuild --all` needs the annotation to still find it.
 func (r *rebuilder) markOldVolume() bool {
 	for _, old := range r.volumesToRestore() {
 		pvc := r.pvcNamed(old.Claim)
@@ -208,7 +210,8 @@ func (r *rebuilder) markOldVolume() bool {
 	return false
 }
 
-// restoreReclaimPolicy gives an old PV its former reclaim policy and size, once it is bound again.
+// restoreReclaimPolicy gives an old PV its former reclaim policy, once it is bound to the old PVC or to a recreated one. It also
+// restores the size that reserveOldVolume has raised.
 func (r *rebuilder) restoreReclaimPolicy() bool {
 	for _, old := range r.status.OldVolumes {
 		pvc := r.pvcNamed(old.Claim)

@@ -59,7 +59,7 @@ func podIsRecreated(spod *v1alpha1.StatefulPod) bool {
 }
 
 // planIfApproved plans the verb and returns true if the grant's approval is still usable, the pod has not recovered, and its eviction
-// was not refused. Otherwise it returns false.
+// was not refused. Otherwise it returns false. It plans nothing if the Pod shows that the grant is abandoned already.
 //
 // If an earlier call may still be in flight then, it plans Abandon, which makes that call fail before the grant is revoked. The exception is
 // this term's own call to take a Pod out of service, which is simply undone if it arrives late. Another term's call may be of any age, so

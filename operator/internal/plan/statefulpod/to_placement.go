@@ -72,16 +72,16 @@ func excludesByName(selector *corev1.NodeSelector, node string) bool {
 // avoidsNodeNeedlessly reports whether an unscheduled Pod avoids a node that a new Pod would not: the node's maintenance is
 // over, or the node turns out to have the data. Such a Pod is recreated, because it has never run and its affinity is immutable.
 func avoidsNodeNeedlessly(in Input) bool {
-	old := avoidedNodes(in.StatefulPod, in.Pod)
-	if len(old) == 0 || in.Revision == nil {
+	avoidedNow := avoidedNodes(in.StatefulPod, in.Pod)
+	if len(avoidedNow) == 0 || in.Revision == nil {
 		return false
 	}
 	next, _, err := nextPod(in)
 	if err != nil {
 		return false
 	}
-	still := avoidedNodes(in.StatefulPod, next)
-	return slices.ContainsFunc(old, func(node string) bool { return !slices.Contains(still, node) })
+	avoidedNext := avoidedNodes(in.StatefulPod, next)
+	return slices.ContainsFunc(avoidedNow, func(node string) bool { return !slices.Contains(avoidedNext, node) })
 }
 
 // PodSelectsNode reports whether the Pod's node selector and required node affinity allow the node.

@@ -81,7 +81,7 @@ func setParameters(spod *v1alpha1.StatefulPod, pod *corev1.Pod) {
 }
 
 // hasStartedWithParameters reports whether a Pod has already started with the approval's parameters. They may make it bootstrap
-// a cluster, which must not happen twice.
+// a cluster, which must not happen twice. It also returns true if the StatefulPod has no grant of its own.
 func hasStartedWithParameters(spod *v1alpha1.StatefulPod) bool {
 	g := OwnGrant(spod)
 	return g == nil || spod.Status.Started == g.Decision || spod.Status.Finished == g.Decision

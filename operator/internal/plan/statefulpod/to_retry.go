@@ -35,11 +35,12 @@ func clearEndedPod(in Input, p *Plan) {
 func countEndedBefore(in Input) int32 {
 	last := in.StatefulPod.Status.Ended
 	g := openOwnGrant(in.StatefulPod)
+	hasNewGrant := g != nil && in.StatefulPod.Status.Acted != g.Decision
 	switch {
-	case last == nil, g != nil && in.StatefulPod.Status.Acted != g.Decision:
+	case last == nil, hasNewGrant:
 		return 0
 	case last.LastUID == string(in.Pod.UID):
-		return last.Times - 1
+		return last.Times - 1 // the status counts this Pod already
 	case !in.Now.Before(in.Pod.CreationTimestamp.Add(longestPause)):
 		return 0
 	}

@@ -127,7 +127,7 @@ func setGrantProgress(in Input, pod *corev1.Pod, a Availability, next *v1alpha1.
 	}
 }
 
-// grantIsFulfilled reports whether the Pod has reached the state that the grant leads to. A drain needs the readiness gate of the
+// grantIsFulfilled reports whether the Pod has reached the state that the grant leads to. The stage drain needs the readiness gate of the
 // approved Pod to be false. Other stages need an available Pod, so a remove grant stays open while the StatefulPod is Stopped.
 func grantIsFulfilled(spod *v1alpha1.StatefulPod, pod *corev1.Pod, a Availability) bool {
 	if g := spod.Spec.Grant; g.Stage == v1alpha1.StageDrain {

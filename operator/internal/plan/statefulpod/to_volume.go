@@ -74,6 +74,7 @@ func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	r.NodeLocal = len(r.Local) > 0 && len(r.Local) == fromTemplates && !hasOtherLocal
 	switch {
 	case node == "":
+		// The pod never had a node. That none fits is known only if all PVs and some Nodes were read.
 		r.NodeBound = r.NodeBound && !hasUnreadable && len(nodes) > 0
 	case !containsNode(nodes, node):
 		// The node is gone, or none may be read. A disk that is not lost with its node then waits for any node that can use it.

@@ -30,6 +30,7 @@ type drain struct {
 
 // applicationOnNode is the state of one application's due pods on a node.
 type applicationOnNode struct {
+	// applicationCap also identifies the application: its sets share this pointer.
 	applicationCap *podCap
 	// approved is true if one of its pods has its approval.
 	approved bool
@@ -206,7 +207,7 @@ func (a *applicationOnNode) addStep(step *waitingStep) {
 			a.approved = true
 		}
 	case a.blocker == nil || a.blocker.systemCode == acmrequest.CodeNodeDenied:
-		a.blocker = step
+		a.blocker = step // CodeNodeDenied only refers to another pod's denial, so any other step replaces it
 	}
 }
 

@@ -24,7 +24,7 @@ const (
 	maxHolders = 5
 )
 
-// Plan is what to write, and who waits.
+// Plan has the turns to write, and the pods that still have to leave their nodes.
 type Plan struct {
 	// Writes must be made in this order, and none after one that failed: no application may see a ticket before an earlier one.
 	Writes []Write
@@ -61,27 +61,28 @@ type planner struct {
 	// used is what the nodes with a ticket need of the caps. lastUserOfCap has the last of those nodes for each cap.
 	used          demand
 	lastUserOfCap map[*podCap]string
-	// emptying has, by application, a node with a ticket that it has not left yet. nodeCount counts all nodes that it has to leave.
-	emptying  map[*podCap]string
-	nodeCount map[*podCap]int
-	// zones has, by zone, a node with a ticket whose pods count against a cap.
-	zones map[string]string
+	// ticketNodeOfApplication has, for each application, a node with a ticket that the application has not left yet.
+	// nodesToLeave counts all nodes that the application has to leave. The key of both is the application's cap.
+	ticketNodeOfApplication map[*podCap]string
+	nodesToLeave            map[*podCap]int
+	// ticketNodeOfZone has, for each zone, a node with a ticket whose pods count against a cap.
+	ticketNodeOfZone map[string]string
 }
 
 // Make returns the next turn of every node that is being emptied, and removes the turns of the others.
 func Make(in Input) Plan {
 	p := &planner{
-		Pool:          NewPool(in),
-		in:            in,
-		now:           metav1.NewTime(in.Now.Truncate(time.Second)),
-		requests:      requestsOf(in.Indexes),
-		waitingSteps:  waitingStepsByPod(in.Operations),
-		lastTicket:    in.Now.UnixMicro(),
-		used:          demand{},
-		lastUserOfCap: map[*podCap]string{},
-		emptying:      map[*podCap]string{},
-		nodeCount:     map[*podCap]int{},
-		zones:         map[string]string{},
+		Pool:                    NewPool(in),
+		in:                      in,
+		now:                     metav1.NewTime(in.Now.Truncate(time.Second)),
+		requests:                requestsOf(in.Indexes),
+		waitingSteps:            waitingStepsByPod(in.Operations),
+		lastTicket:              in.Now.UnixMicro(),
+		used:                    demand{},
+		lastUserOfCap:           map[*podCap]string{},
+		ticketNodeOfApplication: map[*podCap]string{},
+		nodesToLeave:            map[*podCap]int{},
+		ticketNodeOfZone:        map[string]string{},
 	}
 	plan := Plan{Applications: map[types.NamespacedName]bool{}}
 	for _, n := range p.nodes {
@@ -89,7 +90,7 @@ func Make(in Input) Plan {
 			p.drains = append(p.drains, d)
 			p.lastTicket = max(p.lastTicket, d.next.Ticket)
 			for _, application := range d.applications {
-				p.nodeCount[application.applicationCap]++
+				p.nodesToLeave[application.applicationCap]++
 			}
 		} else if metav1.HasAnnotation(n.ObjectMeta, v1alpha1.AnnotationTurn) {
 			plan.Writes = append(plan.Writes, Write{Node: n.Node})
@@ -104,7 +105,7 @@ func Make(in Input) Plan {
 		if d.next.HasTicket() {
 			p.reserveCaps(d)
 		} else if d.stored == nil || d.stored.State == Waiting {
-			// A node that has just lost its ticket skips this round: its pods still show their last answers.
+			// This excludes a node that has just lost its ticket. It skips this reconcile: its pods still show their last answers.
 			waiting = append(waiting, d)
 		}
 	}
@@ -148,7 +149,7 @@ func (p *planner) enterState(d *drain, state State) {
 func (p *planner) advanceState(d *drain) {
 	switch {
 	case d.hasStoppedPod() || len(d.due) == 0 || IsNear(d.next.GoesAt(), p.in.Now):
-		// There is nothing to wait for: a pod is down already, none is left, or the node is about to go anyway.
+		// There is nothing to wait for: a pod is down already, no pod is due, or the node is about to go anyway.
 		if d.next.State != Leaving {
 			p.enterState(d, Leaving)
 		}
@@ -170,7 +171,7 @@ func (d *drain) allApproved() bool {
 	return !slices.ContainsFunc(d.applications, func(a *applicationOnNode) bool { return !a.approved })
 }
 
-// approvalTimedOut reports whether an application has had its time in the state Asking, and still has no approval.
+// approvalTimedOut reports whether an application without an approval has timed out, counted from when the node entered Asking.
 func (p *planner) approvalTimedOut(d *drain) bool {
 	return slices.ContainsFunc(d.applications, func(a *applicationOnNode) bool {
 		return !a.approved && p.holdTimedOut(a, d.next.Since.Time)
@@ -200,7 +201,7 @@ func (p *planner) blocksOtherNodes(d *drain) bool {
 		if makesProgress || !p.holdTimedOut(a, laterOf(a.blocker.since, d.next.Since.Time)) {
 			return false
 		}
-		hasOtherNodes = hasOtherNodes || p.nodeCount[a.applicationCap] > 1
+		hasOtherNodes = hasOtherNodes || p.nodesToLeave[a.applicationCap] > 1
 	}
 	return hasOtherNodes
 }
@@ -219,10 +220,10 @@ func (p *planner) reserveCaps(d *drain) {
 	p.used.addAll(need)
 	for c := range need {
 		p.lastUserOfCap[c] = d.Name
-		p.zones[d.zoneName()] = d.Name
+		p.ticketNodeOfZone[d.zoneName()] = d.Name
 	}
 	for _, a := range d.applications {
-		p.emptying[a.applicationCap] = d.Name
+		p.ticketNodeOfApplication[a.applicationCap] = d.Name
 	}
 }
 
@@ -273,13 +274,13 @@ func (p *planner) nodeToWaitFor(d *drain) string {
 		nodes = append(nodes, p.lastUserOfCap[c])
 	}
 	for _, a := range d.applications {
-		if other := p.emptying[a.applicationCap]; other != "" {
+		if other := p.ticketNodeOfApplication[a.applicationCap]; other != "" {
 			nodes = append(nodes, other)
 		}
 	}
 	// If the node has more pods than a cap allows, they can only leave by moving to another node. A node of the same zone that has a
 	// ticket may soon take pods again, so this node waits for it.
-	if other := p.zones[d.zoneName()]; other != "" && need.exceedsACap() {
+	if other := p.ticketNodeOfZone[d.zoneName()]; other != "" && need.exceedsACap() {
 		nodes = append(nodes, other)
 	}
 	switch {

@@ -33,13 +33,13 @@ type Input struct {
 type Pool struct {
 	nodes  []*node
 	byName map[string]*node
-	// open are the nodes that take pods, by zone. The empty zone has them all.
+	// open are the nodes that take pods, by zone. The key "" has those of all zones, and those without a zone.
 	open map[string][]*node
 }
 
 type node struct {
 	*corev1.Node
-	// members are on it, or have left it and are on no other yet.
+	// members are on the node, or have left it and are on no other node yet.
 	members []*member
 }
 
@@ -56,7 +56,8 @@ type member struct {
 // podCap limits how many pods may be down: the hard cap of a set or an application, or a PDB.
 type podCap struct {
 	limit int32
-	// down counts the pods that have served and do not now, and moving those of them that an open grant has taken.
+	// down counts the pods that have served at some time, and do not serve now. moving counts those of them that an approved step
+	// has taken down.
 	down, moving int32
 }
 
@@ -254,7 +255,8 @@ func (d demand) addAll(more demand) {
 	}
 }
 
-// exceededCaps returns the caps that have no room for d beside what is used. More pods than a cap allows need the whole cap.
+// exceededCaps returns the caps that have no room for d beside what is used.
+// A demand above a cap's limit counts as that limit, so it fits if nothing else uses the cap.
 func (d demand) exceededCaps(used demand) (caps []*podCap) {
 	for c, n := range d {
 		if used[c]+min(n, c.limit) > c.limit {

@@ -30,9 +30,9 @@ type Picker struct {
 	// Stranded returns the pods of the closed nodes, guarded or not, that no other node can take. If it is nil, there are none.
 	Stranded func(closed []string) map[types.NamespacedName]bool
 
-	// selecting caches the PDBs of each pod, and limits the cap of each PDB.
-	selecting map[*corev1.Pod][]*policyv1.PodDisruptionBudget
-	limits    map[*policyv1.PodDisruptionBudget]*podCap
+	// pdbsByPod and pdbCaps are the caches of pdbsOf and capOfPDB.
+	pdbsByPod map[*corev1.Pod][]*policyv1.PodDisruptionBudget
+	pdbCaps   map[*policyv1.PodDisruptionBudget]*podCap
 }
 
 // InOrder sorts the names of nodes for an upgrade: zone by zone, since applications spread over zones, and Alone last.
@@ -99,7 +99,7 @@ func (p *Picker) halfStaysOpen(out []string) bool {
 	size := len(p.Selected)
 	for _, name := range out {
 		if !slices.Contains(p.Selected, name) {
-			size++
+			size++ // a node that is out still counts, even if it is deleted or no longer selected
 		}
 	}
 	lacking := size
@@ -163,13 +163,13 @@ func (p *Picker) demandOnPDBs(members []*member) demand {
 
 // capOfPDB returns how many pods the PDB lets be down when all are healthy. It is at least one, as a cap is.
 func (p *Picker) capOfPDB(pdb *policyv1.PodDisruptionBudget) *podCap {
-	if p.limits == nil {
-		p.limits = map[*policyv1.PodDisruptionBudget]*podCap{}
+	if p.pdbCaps == nil {
+		p.pdbCaps = map[*policyv1.PodDisruptionBudget]*podCap{}
 	}
-	if p.limits[pdb] == nil {
-		p.limits[pdb] = &podCap{limit: max(1, pdb.Status.ExpectedPods-pdb.Status.DesiredHealthy)}
+	if p.pdbCaps[pdb] == nil {
+		p.pdbCaps[pdb] = &podCap{limit: max(1, pdb.Status.ExpectedPods-pdb.Status.DesiredHealthy)}
 	}
-	return p.limits[pdb]
+	return p.pdbCaps[pdb]
 }
 
 // evictions counts the evictions that the drains of some nodes still need from one PDB.
@@ -220,15 +220,15 @@ func (p *Picker) evictionsOn(nodes []string, stranded map[types.NamespacedName]b
 
 // pdbsOf returns the PDBs that select the pod, and caches them.
 func (p *Picker) pdbsOf(pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
-	pdbs, known := p.selecting[pod]
+	pdbs, known := p.pdbsByPod[pod]
 	if known {
 		return pdbs
 	}
-	if p.selecting == nil {
-		p.selecting = map[*corev1.Pod][]*policyv1.PodDisruptionBudget{}
+	if p.pdbsByPod == nil {
+		p.pdbsByPod = map[*corev1.Pod][]*policyv1.PodDisruptionBudget{}
 	}
-	p.selecting[pod] = PDBsSelecting(pod, p.PDBs)
-	return p.selecting[pod]
+	p.pdbsByPod[pod] = PDBsSelecting(pod, p.PDBs)
+	return p.pdbsByPod[pod]
 }
 
 // PDBsSelecting returns those of the PDBs, of any namespace, that select the pod.
@@ -282,10 +282,10 @@ type Load struct {
 	Cap int32
 }
 
-// Rounds returns how many rounds it takes until that number of the set's pods has gone down, under its cap.
+// Rounds returns how many groups of at most Cap pods it takes to stop that number of pods.
 func (l Load) Rounds(pods int32) int { return int((pods + l.Cap - 1) / l.Cap) }
 
-// Loads returns the Load of each set with pods on the nodes. The nodes count as closed one at a time.
+// Loads returns the Load of each set with pods on the nodes. For Down, it assumes that only the pod's own node is out.
 func (p *Pool) Loads(names []string) []Load {
 	at := map[*set]int{}
 	var loads []Load

@@ -8,7 +8,8 @@ import (
 // lateEffectWithin is how long after its command a node's reboot or deletion may still be that command's doing.
 const lateEffectWithin = 15 * time.Minute
 
-// LateEffectWatch notes a node that counts as back only because its command has ended.
+// LateEffectWatch records a node that counts as back only because its command has ended, without a reboot or a deletion.
+// The zero value means that the node is not watched.
 type LateEffectWatch struct {
 	Since time.Time `json:"since"`
 	// BootID is the node's boot ID when the watch began.
@@ -23,10 +24,12 @@ func (p *planner) watchForLateEffect(m *member) {
 	}
 }
 
-// failOnLateEffects stops a run whose command seems to end before its effect. Each further node would go down with pods on it.
+// failOnLateEffects fails the run if a watched node has rebooted or was deleted, and the flag for that effect is not set. The command
+// then seems to end before its effect, so each further node would go down with pods on it. It also ends the watches that are over.
 func (p *planner) failOnLateEffects() {
 	for _, m := range p.members {
-		if m.Skipped || p.in.Now.Sub(m.Watch.Since) > lateEffectWithin {
+		isWatched := p.in.Now.Sub(m.Watch.Since) <= lateEffectWithin // false for the zero Watch
+		if m.Skipped || !isWatched {
 			m.Watch = LateEffectWatch{}
 			continue
 		}

@@ -37,10 +37,10 @@ type ForeignLease struct {
 // TakeOverIn returns how long it is until the Lease may be taken. Even a Lease that seems long expired is watched first,
 // since the holder's clock may be wrong.
 func (l ForeignLease) TakeOverIn(now time.Time) time.Duration {
-	wait := max(0, shortLease-l.UnchangedFor)
+	untilWatched := max(0, shortLease-l.UnchangedFor)
 	if l.HolderEnded {
-		return wait
+		return untilWatched
 	}
 	untilExpiry := min(l.Renewed.Add(l.Duration).Sub(now), l.Duration-l.UnchangedFor)
-	return max(wait, untilExpiry)
+	return max(untilWatched, untilExpiry)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxDrains limits the drains of a node, because of pods that tolerate the cordon, and come back after each drain.
+	// maxDrains limits the drains of a node. Pods that tolerate the cordon may come back after each drain.
 	maxDrains = 5
 	// checkEvery is how soon a check that has failed runs again.
 	checkEvery = 10 * time.Second
@@ -241,7 +241,7 @@ func (p *planner) advanceRunning(m *member) {
 		p.enterStage(m, Emptying)
 		p.advanceEmptying(m)
 	case p.hasFailed():
-		// From here on, an earlier run may have begun the command. A run that has failed does not repeat it.
+		// In this case and the next two, an earlier run may have begun the command. A run that has failed does not repeat it.
 		m.stuck = true
 		p.stopJob(m)
 	case !m.node.Spec.Unschedulable:

@@ -27,7 +27,7 @@ type Input struct {
 	Nodes []corev1.Node
 	// Pods has an entry for each node for which NeedsPods is true.
 	Pods map[types.UID][]Pod
-	// Obstacles say why a node must not be begun. They are the results of the last Plan's actions Inspect.
+	// Obstacles say why a node must not be closed. There is an entry, possibly empty, for each node that the last Plan asked to Inspect.
 	Obstacles map[types.UID][]string
 	// Survey is nil unless the last Plan asked for it.
 	Survey *Survey
@@ -98,9 +98,9 @@ type Action struct {
 	Inspect bool
 	// Write replaces the Node, unless that has changed since it was read.
 	Write *corev1.Node
-	// Start is empty, or the job that takes the place of one that is over.
+	// Start is the job to start; empty for none. It replaces the node's job that is over, if there is one.
 	Start JobKind
-	// Event has no Kind, or is to be reported once the write has succeeded.
+	// Event is reported once the write has succeeded. Its Kind is empty if there is nothing to report.
 	Event Event
 }
 
@@ -126,7 +126,7 @@ type Event struct {
 	Node, Text string
 	// Left is the time until the deadline; 0 for none.
 	Left time.Duration
-	// Routine events change every moment in an upgrade that goes well. They only break a long silence.
+	// Routine events change every moment in an upgrade that goes well. They are shown only after a long time without output.
 	Routine bool
 }
 

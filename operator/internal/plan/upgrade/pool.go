@@ -83,7 +83,8 @@ func (p *planner) adoptSuccessors() {
 	}
 }
 
-// predecessorOf returns the deleted node of the same name, or else any deleted node; nil if none can be replaced yet.
+// predecessorOf returns the member with a deleted Node that n replaces; nil if none can be replaced yet. If a member has n's name,
+// only that member is considered.
 func (p *planner) predecessorOf(n *corev1.Node) *member {
 	candidates := p.members
 	if at := slices.IndexFunc(p.members, func(m *member) bool { return m.Name == n.Name }); at >= 0 {
@@ -156,6 +157,7 @@ func (p *planner) inProgress() bool {
 }
 
 // candidatesOf returns the waiting nodes that can be taken. Those that were set aside come only after all others.
+// If no node is in progress, it also resets postponed on the waiting nodes.
 func (p *planner) candidatesOf(waiting []*member) []*member {
 	inProgress := p.inProgress()
 	var fresh, setAside []*member
@@ -253,7 +255,8 @@ func (p *planner) noteOrphanedPods(m *member) {
 	m.addOwnersOn(m.Predecessor, p.in.Survey.Pods)
 }
 
-// pickNodes takes up to freePlaces of the candidates, as the Survey picks them. It takes none while a moved pod has no node.
+// pickNodes takes up to freePlaces of the candidates, as the Survey picks them. It takes none while a moved pod is Pending
+// or on a deleted node.
 func (p *planner) pickNodes(waiting, candidates []*member, freePlaces int) {
 	if pending := p.pendingPods(); len(pending) > 0 {
 		p.waitOrLeaveOut(waiting, "moved pods that are Pending or on a deleted node ("+joinFirstFew(pending)+")")
@@ -286,8 +289,8 @@ func (p *planner) pendingPods() (names []string) {
 			m.UnreadyBefore = nil
 		}
 		for _, pod := range missing {
-			hasNoNode := pod.Pending || m.isOrphaned(pod)
-			if hasNoNode && !slices.Contains(names, pod.Name) {
+			pendingOrOrphaned := pod.Pending || m.isOrphaned(pod)
+			if pendingOrOrphaned && !slices.Contains(names, pod.Name) {
 				names = append(names, pod.Name)
 			}
 		}
@@ -320,6 +323,7 @@ func (p *planner) idleFor() time.Duration {
 }
 
 // waitOrLeaveOut reports why no node can be taken. If nothing changes until the deadline, it leaves the waiting nodes out.
+// It does nothing while a node is in progress.
 func (p *planner) waitOrLeaveOut(waiting []*member, waitsFor string) {
 	if p.inProgress() {
 		return
@@ -333,7 +337,7 @@ func (p *planner) waitOrLeaveOut(waiting []*member, waitsFor string) {
 	}
 }
 
-// awaitReturns ends the run once the upgraded nodes are Ready, and the pods that left them are back.
+// awaitReturns ends the run once the upgraded nodes are Ready, and the pods that left them are back. It fails the run if that takes too long.
 func (p *planner) awaitReturns() {
 	if !p.useOrRequestSurvey() {
 		return

@@ -52,7 +52,7 @@ func closedNode(n *corev1.Node, before Record, m *Member, mode string) *corev1.N
 	next := n.DeepCopy()
 	r := Record{Stage: m.Stage, ID: m.MarkID, BootID: m.BootID, Cordoned: before.Cordoned && n.Spec.Unschedulable}
 	if !before.Stage.Taken() {
-		r.Cordoned = n.Spec.Unschedulable
+		r.Cordoned = n.Spec.Unschedulable // the upgrade closes the node only now, so a cordon is somebody else's
 		// A deadline that is left of an earlier maintenance would open every team's window.
 		delete(next.Annotations, v1alpha1.AnnotationMaintenanceDeadline)
 	}

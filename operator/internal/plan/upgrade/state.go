@@ -52,7 +52,8 @@ type Member struct {
 	MarkID string `json:"markID,omitempty"`
 	// BootID is the node's boot ID before the command.
 	BootID string `json:"bootID,omitempty"`
-	// Owners are the controllers of the pods that had to leave the node, until those are back. The value is true if the pod was Ready.
+	// Owners are the controllers of the pods that had to leave the node, until those are back.
+	// The value is true if one of the controller's pods on the node was Ready.
 	Owners map[types.UID]bool `json:"owners,omitempty"`
 	// UnreadyBefore are the pods of those owners that were not Ready when the node was taken. The upgrade does not wait for them.
 	UnreadyBefore []types.UID `json:"unreadyBefore,omitempty"`
