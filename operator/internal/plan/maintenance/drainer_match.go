@@ -34,14 +34,16 @@ func (all Drainers) AskToLeave(n *corev1.Node) bool {
 	return slices.ContainsFunc(all, func(d Drainer) bool { return d.Marks && d.isEmptying(n, nil) })
 }
 
-// GoesForGood reports whether the node will be deleted. A temporary or invalid mark overrules a drainer that is known only by its evictions.
-// It does not overrule a taint or a condition, since that drainer deletes the node whatever the mark says.
+// GoesForGood reports whether the node will be deleted. A temporary mark overrules a drainer that is known only by its evictions.
+// It does not overrule a taint or a condition, since that drainer deletes the node whatever the mark says. An invalid mark overrules nothing.
 func (all Drainers) GoesForGood(n *corev1.Node, evictors ...string) bool {
 	if mark := MarkOf(n); mark != nil {
-		if mark.Mode == Permanent {
+		switch mark.Mode {
+		case Permanent:
 			return true
+		case Temporary:
+			evictors = nil
 		}
-		evictors = nil
 	}
 	return slices.ContainsFunc(all.Emptying(n, evictors...), func(d Drainer) bool { return d.Permanent })
 }

@@ -134,6 +134,7 @@ func TestGoesForGood(t *testing.T) {
 		"a cloud's drain":                    {"eks", "ann", aNode("n1").cordoned(), true},
 		"a reboot in that cloud":             {"eks;bottlerocket", brupop, aNode("n1").cordoned(), false},
 		"a temporary mark in that cloud":     {"eks", "ann", aNode("n1").marked(Temporary), false},
+		"a mistyped mark in that cloud":      {"eks", "ann", aNode("n1").marked("for-good"), true},
 		"a temporary mark and an autoscaler": {"", "", withTaints(karpenterTaint).marked(Temporary), true},
 	} {
 		t.Run(name, func(t *testing.T) {
