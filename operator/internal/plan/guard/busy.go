@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,9 +47,14 @@ func showsBackup(s v1alpha1.OwnerStatus) bool {
 	return slices.Contains([]string{cloudNativePGBackup.Path, crunchyManualBackup.Path, crunchyScheduledBackup.Path}, s.Path)
 }
 
-// strongerVeto returns the first veto, unless that is only for a backup and there is a second. Either may be nil.
+// strongerVeto returns the stronger of two vetoes, or the first of two equal ones. A final veto is the strongest, since it never expires,
+// and one for a backup is the weakest. Either may be nil.
 func strongerVeto(first, second *v1alpha1.Reason) *v1alpha1.Reason {
-	if first == nil || (IsBackup(first) && second != nil) {
+	if first == nil || second == nil {
+		return cmp.Or(first, second)
+	}
+	onlySecondIsFinal := second.Kind == v1alpha1.KindFinal && first.Kind != v1alpha1.KindFinal
+	if onlySecondIsFinal || IsBackup(first) {
 		return second
 	}
 	return first

@@ -115,6 +115,21 @@ func TestOwners(t *testing.T) {
 	}
 }
 
+func TestStrongerVeto(t *testing.T) {
+	weakestFirst := []*v1alpha1.Reason{
+		nil,
+		{Code: acmrequest.CodeOwnerBusy, Subject: subjectBackup},
+		{Code: acmrequest.CodeOwnerBusy},
+		{Code: acmrequest.CodeOwnerBusy, Kind: v1alpha1.KindFinal},
+	}
+	for i, stronger := range weakestFirst {
+		for _, weaker := range weakestFirst[:i] {
+			require.Same(t, stronger, strongerVeto(weaker, stronger))
+			require.Same(t, stronger, strongerVeto(stronger, weaker))
+		}
+	}
+}
+
 func TestBusyTimeout(t *testing.T) {
 	w := groupWith(t, v1alpha1.PolicySpec{}, `"spec": {"instances": 1}, "status": {"phase": "Failing over"}`)
 	in := Input{Workload: w, Pods: w.group.pods, Now: time.Unix(1e9, 0)}
