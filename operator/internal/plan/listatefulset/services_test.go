@@ -132,6 +132,14 @@ func TestEvictionGuarded(t *testing.T) {
 	}
 }
 
+func TestSetWithoutPDBIgnoresATakenName(t *testing.T) {
+	w := set("db", 3, "a").edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone} }).settle()
+	w.PDBs = append(w.PDBs, policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: PDBName(w.Set)}})
+	status := Make(w.Input).Status
+	requireCondition(t, status, v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, "spec.eviction.pdb is None")
+	require.Equal(t, stateStable, status.Summary.State)
+}
+
 func TestABudgetOfSomebodyElseIsToldOfAndNeverTouched(t *testing.T) {
 	theirs := func(name, app string) policyv1.PodDisruptionBudget {
 		return policyv1.PodDisruptionBudget{

@@ -89,7 +89,7 @@ func evictionGuardedCondition(name string, mode v1alpha1.PDBMode, nameTaken bool
 	whileUnanswered := "while the eviction webhook is down and spec.eviction.unanswered is PDB"
 	off := mode == v1alpha1.PDBNone
 	switch {
-	case nameTaken:
+	case nameTaken && !off:
 		return newCondition(v1alpha1.ConditionEvictionGuarded, metav1.ConditionFalse, reasonPDBTaken, fmt.Sprintf(
 			"PodDisruptionBudget %s exists and is not this set's, so the set has no PDB to refuse evictions %s; rename or delete it", name, whileUnanswered))
 	case len(others) > 0 && off:
