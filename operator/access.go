@@ -20,13 +20,13 @@ import (
 // access describes which kinds the operator can work with under its ServiceAccount.
 type access struct {
 	scheme *runtime.Scheme
-	// targets is set once there is a manager, if Policies and StatefulSets may be read.
+	// targets is set after the manager is created. It stays nil unless Policies and StatefulSets may be read.
 	targets *kube.Targets
-	// suspension is set then too, if it may be read.
+	// suspension is set after the manager is created. It stays nil if the operator cannot detect a suspension.
 	suspension *kube.Suspension
-	// nodes may be read and annotated, which a role for one namespace cannot grant.
+	// nodes is true if Nodes may be read and annotated. A role for one namespace cannot grant that.
 	nodes bool
-	// policies says that the CRD Policy is there and may be read.
+	// policies is true if the CRD Policy is installed and Policies may be read.
 	policies bool
 	// guarded are the kinds of workloads that can be guarded.
 	guarded []schema.GroupVersionKind

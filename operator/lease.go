@@ -27,7 +27,7 @@ const (
 	// leaseRenewal is how long a renewal is tried. With the pause before it, a leader outlasts 12 s without the API server, as with
 	// controller-runtime's defaults.
 	leaseRenewal = 11 * time.Second
-	// leaseTimeout is under half of that, so that one call that hangs does not cost the leadership.
+	// leaseTimeout limits one call. It is under half of leaseRenewal, so that one call that hangs does not cost the leadership.
 	leaseTimeout = 5 * time.Second
 )
 

@@ -31,7 +31,7 @@ import (
 	"assent.dev/assent/proto/telemetry/tracing"
 )
 
-// parallelCalls of one step wait for the API server together.
+// parallelCalls is how many calls to the API server one reconcile makes at once.
 const parallelCalls = 16
 
 // runOperator starts the manager, and runs until ctx ends or leadership is lost. The process exits in both cases, so that nothing
@@ -127,12 +127,12 @@ func loadKubeconfig(kubeconfig string) (*rest.Config, error) {
 
 // newManager creates the manager, with caches of everything that is watched.
 func newManager(config *rest.Config, o *options, lease *session.Lease, r access) (ctrl.Manager, error) {
-	ours, err := labels.Parse(v1alpha1.LabelSet)
-	asking, err2 := labels.Parse(v1alpha1.LabelPolicy)
+	hasSetLabel, err := labels.Parse(v1alpha1.LabelSet)
+	hasPolicyLabel, err2 := labels.Parse(v1alpha1.LabelPolicy)
 	if err := errors.Join(err, err2); err != nil {
 		return nil, fmt.Errorf("selecting what is cached: %w", err)
 	}
-	only := cache.ByObject{Label: ours}
+	only := cache.ByObject{Label: hasSetLabel}
 	cached := cache.Options{ByObject: map[client.Object]cache.ByObject{
 		&corev1.Pod{}: only, &corev1.PersistentVolumeClaim{}: only, &corev1.Node{}: {Transform: slimNode},
 		&corev1.Service{}: {Transform: func(o any) (any, error) { return o, nil }}, // its managedFields tell which ports are ours
@@ -148,7 +148,7 @@ func newManager(config *rest.Config, o *options, lease *session.Lease, r access)
 	}
 	for _, kind := range r.guarded {
 		kinds = append(kinds, kube.OfKind(kind))
-		cached.ByObject[kube.OfKind(kind)] = cache.ByObject{Label: asking}
+		cached.ByObject[kube.OfKind(kind)] = cache.ByObject{Label: hasPolicyLabel}
 	}
 	cached.DefaultNamespaces = o.watchedNamespaces()
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
@@ -191,23 +191,23 @@ func cachesReady(c cache.Cache) healthz.Checker {
 	}
 }
 
-// startChain begins a leadership term once this process leads.
-func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *session.Lease, r access, tracer *tracing.Tracer, asking acm.Options) error {
+// startChain begins a leadership term, starts its controllers, and blocks until ctx ends. The manager calls it once this process leads.
+func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *session.Lease, r access, tracer *tracing.Tracer, acmOptions acm.Options) error {
 	view, err := kube.NewView(ctx, mgr.GetCache())
 	if err != nil {
 		return err
 	}
 	// The Lease counts the terms. Without leader election the start time takes its place.
 	c := chain.Options{
-		Cached: view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: asking.Clock,
-		Session: sessionID(), Term: asking.Clock.Now().Unix(), Asker: acm.New(ctx, asking), Timeout: asking.Timeout,
-		Parallel: parallelCalls, Nodes: r.nodes, Namespace: o.namespace, Events: mgr.GetEventRecorder(leaseName), Metrics: asking.Metrics,
+		Cached: view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: acmOptions.Clock,
+		Session: sessionID(), Term: acmOptions.Clock.Now().Unix(), Asker: acm.New(ctx, acmOptions), Timeout: acmOptions.Timeout,
+		Parallel: parallelCalls, Nodes: r.nodes, Namespace: o.namespace, Events: mgr.GetEventRecorder(leaseName), Metrics: acmOptions.Metrics,
 		Tracer: tracer, Targets: r.targets, Suspension: r.suspension, Drainers: o.drainers,
 	}
 	c.Guard.Kinds = r.guarded
-	c.Guard.FindPolicy = acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.Find
+	c.Guard.FindPolicy = acm.Policies{Cluster: acmOptions.Cluster, Connections: acmOptions.Connections}.Find
 	if r.policies {
-		c.RunAction = acm.Policies{Cluster: asking.Cluster, Connections: asking.Connections}.RunAction
+		c.RunAction = acm.Policies{Cluster: acmOptions.Cluster, Connections: acmOptions.Connections}.RunAction
 	}
 	if lease != nil {
 		c.Leads = lease.Held
@@ -232,7 +232,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *sessio
 		return fmt.Errorf("registering the metrics of sets and nodes: %w", err)
 	}
 	mgr.GetLogger().Info("leading", "session", c.Session, "term", c.Term, "exclusiveFor", c.Inherited.String())
-	asking.Metrics.Leading(true)
+	acmOptions.Metrics.Leading(true)
 	<-ctx.Done()
 	return nil
 }

@@ -65,7 +65,7 @@ func (a *Approvals) Record(decision string) {
 	}
 }
 
-// Begin marks the approval's act as begun. It returns until when the act may be sent, and false if the approval is unknown, revoked, expired
+// Begin marks the approval's act as begun. It returns until when the act may be sent, and false if the approval is not registered, revoked, expired
 // or already acted on. While an act is of unknown outcome it may be sent again, unchanged.
 func (a *Approvals) Begin(decision string) (time.Time, bool) {
 	a.mu.Lock()
@@ -80,8 +80,8 @@ func (a *Approvals) Begin(decision string) (time.Time, bool) {
 	return h.Deadline, true
 }
 
-// Settle records the outcome of a begun approval's act. A refused one may begin again until it expires; but if an earlier
-// sending of the same act is of unknown outcome, a refusal says nothing about that one.
+// Settle records the outcome of a begun approval's act. After a refusal, the act may begin again until the approval expires. If an earlier
+// try has an unknown outcome, a refusal leaves the phase Unknown: the earlier try may still happen.
 func (a *Approvals) Settle(decision string, o Outcome) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -15,14 +15,14 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// AnnotationHandedOver on the Lease reads "3/2h5m0s": term 3 has stopped acting, and for that long before it no leader had ended
-// in another way. Only term 4 believes it.
+// AnnotationHandedOver on the Lease has a value such as "3/2h5m0s". It means that term 3 has stopped acting, and that every leader that
+// ended in the 2h5m before had handed over or was fenced. Only term 4 uses the value.
 const AnnotationHandedOver = "assent.dev/handed-over"
 
-// LabelFenced on the Lease reads "3_2h5m0s": term 3 begins no act unless it is certain to hold the Lease, and for that long before
-// its last renewal no leader had ended that could still act. Only term 4 believes it, and only if it has waited for the Lease to
-// run out. Earlier releases do not set it, so their successors wait for their approvals. It is a label because client-go's lock
-// writes labels with each renewal.
+// LabelFenced on the Lease has a value such as "3_2h5m0s". It means that term 3 begins no act unless it is certain to hold the Lease,
+// and that no leader that ended in the 2h5m before its last renewal could still act. Only term 4 uses the value, and only if it has
+// waited for the Lease to run out. Earlier releases do not set the label, so their successors wait for their approvals to expire.
+// It is a label because client-go's lock writes labels with each renewal.
 const LabelFenced = "assent.dev/fenced"
 
 // safetyMargin is how much sooner a leader stops trusting its Lease than a candidate may take it. client-go's candidates compare records
@@ -39,7 +39,7 @@ type Lease struct {
 	heldUntil atomic.Pointer[time.Time]
 	// orderlySince is when the last leader ended that had neither handed over nor was fenced; nil before Begin.
 	orderlySince atomic.Pointer[time.Time]
-	// waited is true if the Lease was another's when it was last seen, so client-go takes it only after it has run out. A Lease whose holder
+	// waited is true if another process held the Lease at the last read, so client-go takes it only after it has run out. A Lease whose holder
 	// was removed by hand is taken at once, while that holder may still trust it.
 	waited atomic.Bool
 }

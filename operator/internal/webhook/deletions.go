@@ -48,8 +48,8 @@ func (o Options) reviewDeletion(ctx context.Context, req admission.Request) admi
 	return admission.Allowed("")
 }
 
-// recordDeletion writes the request to the StatefulPod, if this user's deletes are held. Those of the rule's other controllers always are.
-// With holdsAllUsers, so are those of every user who is not exempt.
+// recordDeletion writes the request to the StatefulPod, if this user's deletes are held. The deletes of the admission policy's
+// otherControllers are always held. With holdsAllUsers, so are those of every user who is not exempt.
 func (o Options) recordDeletion(ctx context.Context, d guard.Delete, holdsAllUsers bool) error {
 	reads := &kube.Reads{From: o.Cached, Namespace: d.Pod.Namespace}
 	spod := &v1alpha1.StatefulPod{}

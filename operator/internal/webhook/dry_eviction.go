@@ -17,8 +17,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/operation"
 )
 
-// previewEviction answers a dry run as a real eviction would be answered in the end. Nil passes it on to the PDBs and the other admission
-// rules.
+// previewEviction answers a dry run as a real eviction would be answered in the end. It returns nil to pass the dry run on to the PDBs
+// and the other admission rules.
 func (e *evictions) previewEviction(ctx context.Context, r plan.EvictionRequest) *plan.Refusal {
 	reads := &kube.Reads{From: e.Cached, Namespace: r.Pod.Namespace}
 	set := &v1alpha1.LiStatefulSet{}

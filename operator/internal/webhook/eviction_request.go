@@ -33,7 +33,7 @@ const (
 
 // recordEviction records a refused eviction on the StatefulPod, where the maintenance controller finds it. A caller who may not retry
 // is kept waiting: either the Pod's removal is granted meanwhile and the eviction succeeds, or the request lapses with the refusal.
-// taken is true in the first case.
+// taken is true if the removal was granted, or the Pod is gone or terminating.
 func (e *evictions) recordEviction(ctx context.Context, request plan.EvictionRequest, r *plan.Refusal) (taken bool, err error) {
 	spod := request.StatefulPod
 	eviction := *r.Record

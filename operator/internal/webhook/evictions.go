@@ -39,9 +39,9 @@ type evictionTarget struct {
 	statefulPod *v1alpha1.StatefulPod
 	// workload is the guarded workload that the pod may belong to, judging by its name. It may be nil.
 	workload *guard.Workload
-	// set has the workload's name. It may be nil.
+	// set is the LiStatefulSet with the workload's name, usually its stand-in. It may be nil.
 	set *v1alpha1.LiStatefulSet
-	// uncachedWorkload is the workload's name if a Policy selects it and no cache has it. It then needs a live read.
+	// uncachedWorkload is the name of the StatefulSet or group of pods, if a Policy selects it and no cache has it. It then needs a live read.
 	uncachedWorkload string
 }
 
@@ -137,9 +137,9 @@ func (e *evictions) decideEviction(ctx context.Context, req admission.Request, e
 	if !request.DryRun {
 		taken := e.recordOutcome(ctx, request, refusal)
 		if taken {
-			going := request.Pod.DeepCopy()
-			going.DeletionTimestamp = &metav1.Time{Time: request.Now}
-			return allowEviction(eviction, going) // the operator evicts it, and the API server only reports success
+			terminating := request.Pod.DeepCopy()
+			terminating.DeletionTimestamp = &metav1.Time{Time: request.Now}
+			return allowEviction(eviction, terminating) // the operator evicts it, and the API server only reports success
 		}
 	}
 	if refusal == nil {
@@ -148,7 +148,7 @@ func (e *evictions) decideEviction(ctx context.Context, req admission.Request, e
 	return refuseEviction(refusal)
 }
 
-// recordOutcome writes what later answers depend on, and reports whether the operator removed the Pod meanwhile.
+// recordOutcome writes what later answers depend on. It reports whether the Pod's removal was granted meanwhile, or the Pod has gone.
 func (e *evictions) recordOutcome(ctx context.Context, request plan.EvictionRequest, refusal *plan.Refusal) (taken bool) {
 	var err error
 	switch {
@@ -164,7 +164,8 @@ func (e *evictions) recordOutcome(ctx context.Context, request plan.EvictionRequ
 }
 
 // allowEviction lets an eviction pass, with the annotation that config/guards/evictions.yaml requires. The API server then reads the pod
-// again, by name. So if about is not nil, the eviction is bound to that Pod's UID, and cannot hit a successor.
+// again, by name. So that the eviction cannot hit a successor, it is bound to the UID of about, unless about is nil. If about is
+// terminating, the eviction becomes a dry run instead, unless it shortens the grace period.
 func allowEviction(eviction *policyv1.Eviction, about *corev1.Pod) admission.Response {
 	metav1.SetMetaDataAnnotation(&eviction.ObjectMeta, v1alpha1.AnnotationAnswered, "true")
 	patches := []jsonpatch.Operation{jsonpatch.NewOperation("add", "/metadata/annotations", eviction.Annotations)}

@@ -49,16 +49,18 @@ func stampOverrideAuthor(ctx context.Context, req admission.Request) admission.R
 		return allowUnreviewed(ctx, err)
 	}
 	const path = "/metadata/annotations/assent.dev~1break-glass-by"
-	override, there := current[v1alpha1.AnnotationBreakGlass]
-	by, named := current[v1alpha1.AnnotationBreakGlassBy]
-	if !there {
-		if named {
+	override, hasOverride := current[v1alpha1.AnnotationBreakGlass]
+	by, hasAuthor := current[v1alpha1.AnnotationBreakGlassBy]
+	if !hasOverride {
+		if hasAuthor {
 			return admission.Patched("", jsonpatch.NewOperation("remove", path, nil))
 		}
 		return admission.Allowed("")
 	}
 	want := previous[v1alpha1.AnnotationBreakGlassBy]
-	if old, before := previous[v1alpha1.AnnotationBreakGlass]; !before || old != override || want == "" {
+	old, hadOverride := previous[v1alpha1.AnnotationBreakGlass]
+	overrideIsNew := !hadOverride || old != override
+	if overrideIsNew || want == "" {
 		want = req.UserInfo.Username
 		log.FromContext(ctx).Info("a break-glass override was set", "by", want, "order", override)
 	}

@@ -50,7 +50,7 @@ type Options struct {
 	CheckPolicy func(context.Context, *v1alpha1.Policy) (problems, warnings []string)
 	// Inspect answers an Inspection by a call to the set's ACM.
 	Inspect func(context.Context, *v1alpha1.LiStatefulSet, v1alpha1.InspectionSpec) v1alpha1.InspectionStatus
-	// Foresee asks the set's ACM what would hold a pod's drain. Without it, no dry run passes.
+	// Foresee asks the set's ACM what would hold a pod's step. If it is nil, every dry run of an eviction that needs a preview is refused.
 	Foresee func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) v1alpha1.Reason
 	// Drainers are used in a dry run, to find out whether a node will be deleted.
 	Drainers maintenance.Drainers

@@ -205,7 +205,7 @@ func (c *Controller) planOnLiveReads(ctx context.Context, in *plan.Input) (plan.
 	return plan.Make(*in), err
 }
 
-// runDueActions makes the undos and then the calls, since both may change one setting. It puts each outcome into its record.
+// runDueActions makes the undos before the calls, since an undo and a call may change the same setting. It puts each outcome into its record.
 func (c *Controller) runDueActions(ctx context.Context, in plan.Input, due []v1alpha1.ActionRecord) error {
 	for _, undos := range []bool{true, false} {
 		err := kube.Each(len(due), parallel, func(i int) error {

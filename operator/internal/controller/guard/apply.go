@@ -55,7 +55,7 @@ func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) 
 	if err := c.patchMetadata(ctx, pvcs, func(m metav1.ObjectMeta) client.Object { return &corev1.PersistentVolumeClaim{ObjectMeta: m} }); err != nil {
 		return err
 	}
-	// A Pod that cannot be labeled keeps no other from coming back.
+	// A failure to label one Pod must not prevent the recreation of another.
 	return errors.Join(
 		c.labelMembers(ctx, p),
 		kube.Each(len(p.Clear), c.deps.Parallel, func(i int) error { return kube.NewPods(c.deps.Writer).DeletePod(ctx, p.Clear[i], nil) }),

@@ -10,7 +10,7 @@ const (
 	// A namespace churns once more than churnBurst of its workloads and stand-ins were deleted, each within churnPause of the last.
 	churnBurst = 20
 	churnPause = 10 * time.Second
-	// churnGather is how long its changes are gathered then. The API server holds the pods of a labeled StatefulSet meanwhile.
+	// churnGather is how long changes are batched in a namespace that churns. The API server holds the pods of a labeled StatefulSet meanwhile.
 	churnGather = 5 * time.Second
 )
 
@@ -37,7 +37,7 @@ func (c *churn) noteDeletion(namespace string, now time.Time) {
 	})
 }
 
-// gatherFor returns how long a change in the namespace waits for others.
+// gatherFor returns how long changes in the namespace are batched.
 func (c *churn) gatherFor(namespace string, now time.Time) time.Duration {
 	delay := coalesceFor
 	c.streaks.Update(namespace, now, func(s *streak) {

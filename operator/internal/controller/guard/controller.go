@@ -32,7 +32,7 @@ import (
 // +kubebuilder:rbac:groups="",resources=pods;persistentvolumeclaims,verbs=get;list;watch;patch
 
 const (
-	// workers wait for the API server and the ACM side by side.
+	// workers serve different workloads: a reconcile mostly waits for the API server and the ACM.
 	workers = 16
 	// conflictRetry is when to reconcile again after a write conflict.
 	conflictRetry = 50 * time.Millisecond
@@ -69,6 +69,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	case err != nil:
 		return reconcile.Result{}, err
 	case !in.Workload.Asks(), c.deletions.hasUnreported(req.NamespacedName):
+		// These need live reads even if the plan is idle.
 	case p.Idle(), p.OnlyWaits && c.allLabeled(ctx, in.Workload):
 		return reconcile.Result{RequeueAfter: withOwnerPoll(in, p.Again)}, nil
 	}

@@ -17,10 +17,10 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/guard"
 )
 
-// deletions has what the watches have reported as deleted since the last reconcile of a name. By that reconcile it may be back.
+// deletions records the objects that the watches have reported as deleted, until the next reconcile. By then an object may exist again.
 type deletions struct {
-	// labels has the UIDs of workloads, and standIns the stand-ins, by their names.
-	labels, standIns sync.Map
+	// workloads has the UIDs of workloads that were deleted or lost the label, and standIns has the deleted stand-ins. Both are keyed by name.
+	workloads, standIns sync.Map
 	// removed has the UIDs of the stand-ins that this controller deletes.
 	removed sync.Map
 }
@@ -33,7 +33,7 @@ func (c *Controller) noteDeleted(_ context.Context, e ctrlevent.DeleteEvent, que
 	_, ours := c.deletions.removed.LoadAndDelete(e.Object.GetUID())
 	switch {
 	case !isSet:
-		c.deletions.labels.Store(request.NamespacedName, e.Object.GetUID())
+		c.deletions.workloads.Store(request.NamespacedName, e.Object.GetUID())
 	case set.StandsIn() && !ours:
 		c.deletions.standIns.Store(request.NamespacedName, set)
 	default:
@@ -45,14 +45,14 @@ func (c *Controller) noteDeleted(_ context.Context, e ctrlevent.DeleteEvent, que
 
 // hasUnreported reports whether a deletion of that name waits for reportDeletions.
 func (g *deletions) hasUnreported(key types.NamespacedName) bool {
-	_, label := g.labels.Load(key)
+	_, workload := g.workloads.Load(key)
 	_, standIn := g.standIns.Load(key)
-	return label || standIn
+	return workload || standIn
 }
 
 // reportDeletions emits an Event for each interruption of the protection that no object shows anymore.
 func (c *Controller) reportDeletions(ctx context.Context, key types.NamespacedName, in plan.Input) {
-	if uid, was := c.deletions.labels.LoadAndDelete(key); was {
+	if uid, was := c.deletions.workloads.LoadAndDelete(key); was {
 		if why := plan.Interrupted(in, uid.(types.UID)); why != "" {
 			c.reportGuardEnded(in, c.withHeldOperations(ctx, in, why))
 		}

@@ -66,6 +66,7 @@ func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.N
 }
 
 // readLiveInput reads the input from the API server. It adds the unlabeled Pods and PVCs, and the answers of the ACM and of the admission policy.
+// It returns a conflict if a guarded workload has changed during those reads.
 func (c *Controller) readLiveInput(ctx context.Context, key types.NamespacedName) (plan.Input, error) {
 	in, err := c.readInput(ctx, c.deps.Live, key)
 	w := in.Workload
@@ -87,7 +88,7 @@ func (c *Controller) readLiveInput(ctx context.Context, key types.NamespacedName
 			return in, err
 		}
 	}
-	// A Pod that was created for a later spec would look like one too many.
+	// The workload is read again: a Pod that was created for a later spec would look like a surplus Pod.
 	now, err := c.deps.Targets.Workload(ctx, c.deps.Live, key, in.Set, w.GroupVersionKind())
 	if err == nil && (!now.Asks() || now.GetUID() != w.GetUID() || now.GetGeneration() != w.GetGeneration()) {
 		err = apierrors.NewConflict(schema.GroupResource{Resource: w.GetKind()}, key.Name, errors.New("it changed while its pods were read"))
@@ -139,9 +140,9 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 }
 
 // allLabeled reports whether it is certain that every Pod of the workload has both labels by which readInput lists them.
-// A selector knows no "or", hence two lists. They are mostly empty.
+// A selector cannot express "or", so it makes one live list for each label. The lists are mostly empty.
 func (c *Controller) allLabeled(ctx context.Context, w *plan.Workload) bool {
-	if _, isGroup := w.GroupPods(); isGroup { // the plan has seen the others too
+	if _, isGroup := w.GroupPods(); isGroup { // a group's input includes its unlabeled Pods
 		return true
 	}
 	lacks, err := labels.ParseToRequirements("!" + v1alpha1.LabelGuard + "," + v1alpha1.LabelSet + "!=" + w.GetName())

@@ -35,8 +35,8 @@ func (c *Controller) watchPolicies(b *builder.Builder) *builder.Builder {
 		WatchesRawSource(source.Func(c.pollUnlabeledPods))
 }
 
-// requestsForPolicy returns the workloads that a Policy selects or decides about, or did before. It emits an Event for an invalid
-// selector that the webhook did not see.
+// requestsForPolicy returns the StatefulSets that any Policy of the namespace selects, the stand-ins that name this Policy, and this
+// Policy's groups with an unlabeled pod. It emits an Event for an invalid selector that the webhook did not see.
 func (c *Controller) requestsForPolicy(ctx context.Context, p client.Object) (requests []reconcile.Request) {
 	if _, err := plan.Targets(p.(*v1alpha1.Policy)); err != nil {
 		event.Emit(c.deps.Events, p, event.ReasonNotGuarded, err.Error())
@@ -59,7 +59,8 @@ func (c *Controller) requestsForPolicy(ctx context.Context, p client.Object) (re
 	return append(requests, groups...)
 }
 
-// requestsIfTargeted returns a request only for a StatefulSet that a Policy selects or selected. Any other would cost a live read for nothing.
+// requestsIfTargeted returns a request only for a StatefulSet that a Policy selects or selected, or after a failed read.
+// Any other StatefulSet would cost a live read for nothing.
 func (c *Controller) requestsIfTargeted(o client.Object) []reconcile.Request {
 	ctx := context.Background()
 	set := &v1alpha1.LiStatefulSet{}

@@ -36,7 +36,7 @@ func (c *Controller) recreatePod(ctx context.Context, w *plan.Workload, m plan.R
 			err = kube.Create(ctx, c.deps.Writer, pod, fields)
 		}
 	default:
-		// The StatefulPods were listed before the Pods. In between, the scale-in may have been approved and carried out.
+		// The pod's scale-in was held when the StatefulPods were listed. It may have been approved and carried out before the Pods were listed.
 		now := &v1alpha1.StatefulPod{}
 		if found, err := kube.Get(ctx, c.deps.Live, client.ObjectKeyFromObject(m.Held), now); !found || now.Spec.State != v1alpha1.Running {
 			return err

@@ -120,8 +120,8 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: kube.Sooner(again, kube.Sooner(wait, p.RequeueAt.Sub(in.Now)))}, nil
 }
 
-// isRejection reports whether the API server rejects an object as it is, or for now, so that a person or time can help. A webhook that
-// does not answer causes an internal error.
+// isRejection reports whether the API server has rejected a write, so that a retry helps only after a person's fix or after some time.
+// Internal errors count too, since a webhook that does not answer causes one.
 func isRejection(err error) bool {
 	return !kube.IsNamespaceTerminating(err) &&
 		(kube.IsRefused(err) || apierrors.IsRequestEntityTooLargeError(err) || apierrors.IsInternalError(err))

@@ -17,11 +17,11 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// readInput reads a set and its objects through r, with up to atOnce reads at a time, and skips the idle blocks. Pods and sibling sets
+// readInput reads a set and its objects through r, with up to parallel reads at a time, and skips the idle blocks. Pods, Nodes and sibling sets
 // come from the cache, since they only feed the status.
 // It returns false if the set is gone or terminating. Garbage collection then does the rest.
 func (c *Controller) readInput(
-	ctx context.Context, r client.Reader, atOnce int, key types.NamespacedName, blocks *kube.Blocks[*plan.Block],
+	ctx context.Context, r client.Reader, parallel int, key types.NamespacedName, blocks *kube.Blocks[*plan.Block],
 ) (in plan.Input, selection kube.Selection[*plan.Block], ok bool, err error) {
 	in = plan.Input{Set: &v1alpha1.LiStatefulSet{}, Marked: c.stateOf(key).marked, WholeUpTo: c.deps.WholeUpTo, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}
@@ -30,7 +30,7 @@ func (c *Controller) readInput(
 	}
 	in.Installation = c.deps.Suspension.State().Installation
 	ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
-	reads.Together(atOnce,
+	reads.Together(parallel,
 		func(reads *kube.Reads) {
 			in.Revisions, in.Found.Revisions = kube.SplitOwned(kube.List(ctx, reads, &v1alpha1.RevisionList{}, ofSet).Items, in.Set.UID)
 		},

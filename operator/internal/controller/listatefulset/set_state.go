@@ -20,31 +20,32 @@ const (
 	maxGather     = 10 * time.Second
 )
 
-// fleetingFor is how long a status that is expected to be short-lived has to last before it is written.
-const fleetingFor = 2 * time.Second
+// transientDelay is how long a status that is expected to be short-lived has to last before it is written.
+const transientDelay = 2 * time.Second
 
 // setState is what the controller keeps of one set.
 type setState struct {
-	// marked has the UIDs of the PVCs whose metadata this process has set. It does so once, even if somebody removes it. Only Reconcile uses it.
+	// marked has the UIDs of the PVCs whose metadata this process has set. It sets a PVC's metadata only once, even if somebody
+	// removes that metadata. Only Reconcile uses the map.
 	marked map[types.UID]bool
 	// pods is the set's size at the last reconcile.
 	pods atomic.Int64
 	// blocks are the idle blocks.
 	blocks kube.Blocks[*plan.Block]
-	// fleetingSince is when the stored status fell behind a fleeting one; zero while it is not. Only Reconcile uses it.
-	fleetingSince time.Time
+	// transientSince is when a transient status first differed from the stored one; zero if none waits to be written. Only Reconcile uses it.
+	transientSince time.Time
 }
 
-// fleetingLeft returns how much longer the next status may stay unwritten; zero unless it is fleeting.
-func (m *setState) fleetingLeft(now time.Time, fleeting bool) time.Duration {
-	if !fleeting {
-		m.fleetingSince = time.Time{}
+// transientDelayLeft returns how much longer the next status may stay unwritten; zero unless it is transient.
+func (m *setState) transientDelayLeft(now time.Time, transient bool) time.Duration {
+	if !transient {
+		m.transientSince = time.Time{}
 		return 0
 	}
-	if m.fleetingSince.IsZero() {
-		m.fleetingSince = now
+	if m.transientSince.IsZero() {
+		m.transientSince = now
 	}
-	return max(0, fleetingFor-now.Sub(m.fleetingSince))
+	return max(0, transientDelay-now.Sub(m.transientSince))
 }
 
 func (c *Controller) stateOf(key types.NamespacedName) *setState {

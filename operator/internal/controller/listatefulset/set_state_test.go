@@ -9,9 +9,9 @@ import (
 
 func TestFleetingLeft(t *testing.T) {
 	m, begin := &setState{}, time.Unix(1000, 0)
-	require.Equal(t, 2*time.Second, m.fleetingLeft(begin, true))
-	require.Equal(t, time.Second, m.fleetingLeft(begin.Add(time.Second), true), "further changes do not extend the wait")
-	require.Zero(t, m.fleetingLeft(begin.Add(3*time.Second), true))
-	require.Zero(t, m.fleetingLeft(begin.Add(4*time.Second), false))
-	require.Equal(t, 2*time.Second, m.fleetingLeft(begin.Add(5*time.Second), true))
+	require.Equal(t, 2*time.Second, m.transientDelayLeft(begin, true))
+	require.Equal(t, time.Second, m.transientDelayLeft(begin.Add(time.Second), true), "further changes do not extend the wait")
+	require.Zero(t, m.transientDelayLeft(begin.Add(3*time.Second), true))
+	require.Zero(t, m.transientDelayLeft(begin.Add(4*time.Second), false))
+	require.Equal(t, 2*time.Second, m.transientDelayLeft(begin.Add(5*time.Second), true))
 }

@@ -18,14 +18,14 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// writeStatus stores what changed in the set's and its Revisions' statuses: at once when the plan says so, otherwise at
-// most once an interval. It returns how long to wait before the rest is written.
+// writeStatus stores the changed statuses of the set and its Revisions, at most once an interval unless the set's status is urgent.
+// A transient status waits for transientDelay first. If the writes are postponed, it returns for how long.
 func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSet, p plan.Plan) (time.Duration, error) {
 	key := client.ObjectKeyFromObject(set)
 	c.deps.Metrics.Unavailable(set.Namespace, set.Name, int(plan.Replicas(set)-p.Status.AvailableReplicas))
 	c.deps.Metrics.Override(set.Namespace, set.Name, p.Status.Override != nil)
 	changed := !equality.Semantic.DeepEqual(set.Status, p.Status)
-	if wait := c.stateOf(key).fleetingLeft(c.deps.Clock.Now(), changed && p.StatusTransient); wait > 0 {
+	if wait := c.stateOf(key).transientDelayLeft(c.deps.Clock.Now(), changed && p.StatusTransient); wait > 0 {
 		return wait, nil
 	}
 	if !changed && len(p.RevisionStatus) == 0 {
@@ -47,7 +47,7 @@ func (c *Controller) writeStatus(ctx context.Context, set *v1alpha1.LiStatefulSe
 		if err := c.deps.Writer.Status().Update(ctx, next); client.IgnoreNotFound(err) != nil {
 			return 0, fmt.Errorf("writing the status of set %s: %w", key, err)
 		}
-		c.stateOf(key).fleetingSince = time.Time{}
+		c.stateOf(key).transientSince = time.Time{}
 		c.emitConditionEvents(set, p.Status)
 		c.validateNewSpec(ctx, set, p.Status)
 	}

@@ -28,36 +28,36 @@ func (c *Controller) reconcileBlock(ctx context.Context, key types.NamespacedNam
 	if err != nil || !ok {
 		return 0, err
 	}
-	w := plan.ToRequests(b)
+	requests := plan.ToRequests(b)
 	confirmed := sets.New[string]()
 	for {
-		doubtful := slices.DeleteFunc(slices.Clone(w.Lost), confirmed.Has)
-		if len(doubtful) == 0 {
+		unconfirmed := slices.DeleteFunc(slices.Clone(requests.Lost), confirmed.Has)
+		if len(unconfirmed) == 0 {
 			break
 		}
-		if err := c.confirmLostNodes(ctx, &b, doubtful); err != nil {
+		if err := c.confirmLostNodes(ctx, &b, unconfirmed); err != nil {
 			return 0, err
 		}
-		confirmed.Insert(doubtful...)
-		w = plan.ToRequests(b)
+		confirmed.Insert(unconfirmed...)
+		requests = plan.ToRequests(b)
 	}
-	if err := c.writeRequests(ctx, b.Index, w); err != nil {
+	if err := c.writeRequests(ctx, b.Index, requests); err != nil {
 		return 0, err
 	}
-	if err := c.forgetEvictions(ctx, &b, w.ExpiredEvictions); err != nil || w.RequeueAt.IsZero() {
+	if err := c.forgetEvictions(ctx, &b, requests.ExpiredEvictions); err != nil || requests.RequeueAt.IsZero() {
 		return 0, err
 	}
-	return w.RequeueAt.Sub(b.Now), nil
+	return requests.RequeueAt.Sub(b.Now), nil
 }
 
 // writeRequests stores the block's whole list under an optimistic lock. The listatefulset controller uses the same
 // lock, and leaves the list as it read it.
-func (c *Controller) writeRequests(ctx context.Context, index *v1alpha1.PodIndex, w plan.Requests) error {
-	if !w.Changed {
+func (c *Controller) writeRequests(ctx context.Context, index *v1alpha1.PodIndex, requests plan.Requests) error {
+	if !requests.Changed {
 		return nil
 	}
 	next := index.DeepCopy()
-	next.Spec.Maintenance = w.List
+	next.Spec.Maintenance = requests.List
 	patch := client.MergeFromWithOptions(index, client.MergeFromWithOptimisticLock{})
 	if err := c.deps.Writer.Patch(ctx, next, patch, fieldOwner); err != nil {
 		return fmt.Errorf("writing the maintenance requests of pod index %s: %w", index.Name, err)
@@ -66,10 +66,10 @@ func (c *Controller) writeRequests(ctx context.Context, index *v1alpha1.PodIndex
 }
 
 // forgetEvictions removes the eviction annotation from the named StatefulPods. The patch fails if an eviction was retried meanwhile.
-func (c *Controller) forgetEvictions(ctx context.Context, b *plan.Block, over []string) error {
+func (c *Controller) forgetEvictions(ctx context.Context, b *plan.Block, expired []string) error {
 	for i := range b.StatefulPods {
 		s := &b.StatefulPods[i]
-		if !slices.Contains(over, s.Name) {
+		if !slices.Contains(expired, s.Name) {
 			continue
 		}
 		next := s.DeepCopy()
@@ -89,18 +89,18 @@ func (c *Controller) updateNodeAnswer(ctx context.Context, name string) (time.Du
 	if err != nil || !found || !plan.NeedsAnswer(n) {
 		return 0, err
 	}
-	h, err := c.readNodeView(ctx, c.deps.Cached, n)
+	view, err := c.readNodeView(ctx, c.deps.Cached, n)
 	if err != nil {
 		return 0, err
 	}
-	a, write := plan.ToAnswer(h)
+	a, write := plan.ToAnswer(view)
 	if write && a.State == plan.Clear {
 		// On Clear somebody may switch the node off, so it is confirmed by live reads.
-		h, err = c.readNodeView(ctx, c.deps.Live, n)
+		view, err = c.readNodeView(ctx, c.deps.Live, n)
 		if err != nil {
 			return 0, err
 		}
-		a, write = plan.ToAnswer(h)
+		a, write = plan.ToAnswer(view)
 	}
 	if write {
 		if err := c.writeAnswer(ctx, n, &a); err != nil {

@@ -39,7 +39,7 @@ const (
 	workers = 8
 )
 
-// Options say what the controller may see.
+// Options configure what the controller may read.
 type Options struct {
 	// Nodes is true if Nodes may be read and annotated. A role for one namespace cannot grant that. The controller then handles
 	// only evictions, and knows nothing of any node.
@@ -108,7 +108,7 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 }
 
 // blockIfConcerned returns the block, unless the caches show that it has no maintenance request and that the pod gives no cause for one.
-// Whatever changes that has a watch event of its own.
+// A change that gives such a cause later has a watch event of its own.
 func (c *Controller) blockIfConcerned(block reconcile.Request, pod string) []reconcile.Request {
 	ctx := context.Background()
 	b := plan.Block{Index: &v1alpha1.PodIndex{}, StatefulPods: make([]v1alpha1.StatefulPod, 1), Nodes: map[string]*corev1.Node{}, Drainers: c.Drainers}

@@ -17,7 +17,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/maintenance"
 )
 
-// readBlock reads a block from the cache. It returns false if the block is gone or terminating.
+// readBlock reads a block from the cache. It returns false if the block is gone, terminating or without an owner.
 func (c *Controller) readBlock(ctx context.Context, key types.NamespacedName) (plan.Block, bool, error) {
 	b := plan.Block{Index: &v1alpha1.PodIndex{}, Pods: map[string]*corev1.Pod{}, Nodes: map[string]*corev1.Node{},
 		Revisions: map[string]*v1alpha1.Revision{}, Drainers: c.Drainers, Now: c.deps.Clock.Now()}
@@ -105,9 +105,9 @@ func (c *Controller) readNode(ctx context.Context, r client.Reader, b *plan.Bloc
 	return nil
 }
 
-// confirmLostNodes reads live the named StatefulPods, whose nodes seem lost, with their Pods and nodes.
+// confirmLostNodes replaces in the block the named StatefulPods, whose nodes seem lost, and their Pods and nodes by live reads.
 func (c *Controller) confirmLostNodes(ctx context.Context, b *plan.Block, lost []string) error {
-	live := map[string]bool{}
+	nodesReadLive := map[string]bool{}
 	for i := range b.StatefulPods {
 		s := &b.StatefulPods[i]
 		if !slices.Contains(lost, s.Name) {
@@ -134,10 +134,10 @@ func (c *Controller) confirmLostNodes(ctx context.Context, b *plan.Block, lost [
 			b.Pods[s.Name] = pod
 		}
 		for _, name := range []string{fresh.Status.Node, pod.Spec.NodeName} {
-			if live[name] {
+			if nodesReadLive[name] {
 				continue
 			}
-			live[name] = true
+			nodesReadLive[name] = true
 			delete(b.Nodes, name)
 			if err := c.readNode(ctx, c.deps.Live, b, name); err != nil {
 				return err
@@ -149,34 +149,34 @@ func (c *Controller) confirmLostNodes(ctx context.Context, b *plan.Block, lost [
 
 // readNodeView returns the Node with Assent's Pods, Operations and StatefulPods on it. Pods are read through r, the rest from the cache.
 func (c *Controller) readNodeView(ctx context.Context, r client.Reader, n *corev1.Node) (plan.NodeView, error) {
-	h := plan.NodeView{Node: n, Now: c.deps.Clock.Now()}
+	view := plan.NodeView{Node: n, Now: c.deps.Clock.Now()}
 	pods := &corev1.PodList{}
 	ops := &v1alpha1.OperationList{}
 	opts := append(c.matchingNode(fieldPodNode, n.Name), client.HasLabels{v1alpha1.LabelSet}, client.InNamespace(c.Namespace))
 	if err := r.List(ctx, pods, opts...); err != nil {
-		return h, fmt.Errorf("listing the pods on node %s: %w", n.Name, err)
+		return view, fmt.Errorf("listing the pods on node %s: %w", n.Name, err)
 	}
 	for i := range pods.Items {
 		ours, err := isManagedPod(ctx, r, &pods.Items[i])
 		if err != nil {
-			return h, err
+			return view, err
 		}
 		if ours {
-			h.Pods = append(h.Pods, pods.Items[i])
+			view.Pods = append(view.Pods, pods.Items[i])
 		}
 	}
 	if err := c.deps.Cached.List(ctx, ops, kube.AboutNode(n.Name), kube.Shared); err != nil {
-		return h, fmt.Errorf("listing the operations about node %s: %w", n.Name, err)
+		return view, fmt.Errorf("listing the operations about node %s: %w", n.Name, err)
 	}
-	h.Operations = ops.Items
+	view.Operations = ops.Items
 	rebuilding := &v1alpha1.StatefulPodList{}
 	if err := c.deps.Cached.List(ctx, rebuilding, append(c.matchingNode(fieldRebuildNode, n.Name), kube.Shared)...); err != nil {
-		return h, fmt.Errorf("listing the rebuilds from node %s: %w", n.Name, err)
+		return view, fmt.Errorf("listing the rebuilds from node %s: %w", n.Name, err)
 	}
-	h.Rebuilding = slices.DeleteFunc(rebuilding.Items, func(s v1alpha1.StatefulPod) bool { return plan.RebuildNode(&s) != n.Name })
+	view.Rebuilding = slices.DeleteFunc(rebuilding.Items, func(s v1alpha1.StatefulPod) bool { return plan.RebuildNode(&s) != n.Name })
 	var err error
-	h.StatefulPods, err = c.statefulPodsOn(ctx, n.Name)
-	return h, err
+	view.StatefulPods, err = c.statefulPodsOn(ctx, n.Name)
+	return view, err
 }
 
 // isManagedPod reports whether a Pod with Assent's label has a StatefulPod or a set. Anybody may write the label, and nothing would ever

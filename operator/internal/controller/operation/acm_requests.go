@@ -16,36 +16,36 @@ import (
 func (c *Controller) receiveAnswer(name types.NamespacedName, app *application) bool {
 	now := c.deps.Clock.Now()
 	answer, arrived := c.asker.Answer(name)
-	var end *acmrequest.Answer
+	var result *acmrequest.Answer
 	if arrived { // time spent here on a large application's statuses does not make the answer late
-		end = app.requestState.Receive(answer, cmp.Or(answer.ArrivedAt, now), c.timeout)
+		result = app.requestState.Receive(answer, cmp.Or(answer.ArrivedAt, now), c.timeout)
 	}
-	if end == nil {
-		end = app.requestState.GiveUp(now, c.timeout)
+	if result == nil {
+		result = app.requestState.GiveUp(now, c.timeout)
 	}
-	if end != nil && end.Failure == "" && !end.NotDeciding() {
-		app.policyStatus = &acmrequest.PolicyStatus{Policy: app.requestState.Sent.Request.Policy, Problem: end.Problem}
+	if result != nil && result.Failure == "" && !result.NotDeciding() {
+		app.policyStatus = &acmrequest.PolicyStatus{Policy: app.requestState.Sent.Request.Policy, Problem: result.Problem}
 	}
 	// A status that the ACM has pushed is newer than the answer, so it is applied last.
-	if policyStatus, told := c.asker.PolicyStatus(name); told {
+	if policyStatus, pushed := c.asker.PolicyStatus(name); pushed {
 		app.policyStatus = &policyStatus
 	}
-	if end == nil {
+	if result == nil {
 		return false
 	}
-	if end.Failure == "" {
-		app.acceptsOmitted = end.TakesOmitted
-		if !end.TakesOmitted && app.requestState.Sent.Request.State.GetOmitted() != nil {
+	if result.Failure == "" {
+		app.acceptsOmitted = result.TakesOmitted
+		if !result.TakesOmitted && app.requestState.Sent.Request.State.GetOmitted() != nil {
 			app.blocks.WakeAll() // the ACM decided without knowing of the omitted steps
 			return false
 		}
 	}
-	if lifted := plan.LiftedRules(app.requestState.Sent, *end, app.lastDecisions); len(lifted) > 0 {
+	if lifted := plan.LiftedRules(app.requestState.Sent, *result, app.lastDecisions); len(lifted) > 0 {
 		app.lifted = lifted
 	}
-	approvals, lastDecisions := plan.ProcessAnswer(app.requestState.Sent, *end, app.lastDecisions, now)
+	approvals, lastDecisions := plan.ProcessAnswer(app.requestState.Sent, *result, app.lastDecisions, now)
 	app.blocks.Wake(plan.BlocksToReload(app.requestState.Sent, lastDecisions)...)
-	c.deps.Traces.Answered(&app.requestState.Sent, end, approvals, app.lastDecisions, lastDecisions)
+	c.deps.Traces.Answered(&app.requestState.Sent, result, approvals, app.lastDecisions, lastDecisions)
 	for _, a := range approvals {
 		c.deps.Approvals.Receive(a)
 	}

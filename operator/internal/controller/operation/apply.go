@@ -101,7 +101,8 @@ func (c *Controller) revertGrant(ctx context.Context, r *plan.Return) (bool, err
 		if err != nil {
 			return false, err
 		}
-		if pod != nil && (r.WithoutPod || pod.UID == r.EvaluatedUID) {
+		cacheWasBehind := pod != nil && (r.WithoutPod || pod.UID == r.EvaluatedUID)
+		if cacheWasBehind {
 			return false, nil
 		}
 	}
@@ -136,7 +137,7 @@ func (c *Controller) writeAdjustment(ctx context.Context, a *plan.Adjustment) er
 	return nil
 }
 
-// podOf returns the StatefulPod's Pod by a live read; nil when there is none.
+// podOf returns the StatefulPod's Pod by a live read, or nil if there is no Pod that the StatefulPod owns.
 func (c *Controller) podOf(ctx context.Context, s *v1alpha1.StatefulPod) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
 	err := c.deps.Live.Get(ctx, client.ObjectKeyFromObject(s), pod)
@@ -222,8 +223,8 @@ func (c *Controller) confirmAbsent(ctx context.Context, app types.NamespacedName
 	return true, nil
 }
 
-// rereadAfterError reads a StatefulPod live after a write with an unclear outcome, so that the next plan starts from the stored state. A
-// conflict is no error.
+// rereadAfterError reads a StatefulPod live after a failed write, so that the next plan starts from the stored state.
+// It returns the cause, or nil if the write only failed its precondition or the namespace is terminating.
 func (c *Controller) rereadAfterError(ctx context.Context, s *v1alpha1.StatefulPod, cause error) error {
 	if kube.IsNamespaceTerminating(cause) {
 		return nil

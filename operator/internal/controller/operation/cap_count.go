@@ -12,7 +12,7 @@ import (
 // capCount caches which of an application's approvals the caps no longer allow.
 type capCount struct {
 	overtaken map[string]bool
-	// The count is valid until latest, or only until soonest once there are more unplanned changes than recorded here.
+	// unplanned is pace.unplanned at the time of the count. The count is valid until latest, or only until soonest once that number has grown.
 	unplanned       int64
 	soonest, latest time.Time
 }

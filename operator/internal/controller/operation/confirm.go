@@ -31,8 +31,9 @@ func allowedCacheLag(in plan.Input) time.Duration {
 	return min(time.Duration(in.Size())*lagPerPod, kube.MarksLast)
 }
 
-// confirmInput proves once, for all grants of a reconcile, that the cache was as new as the API server. If it was not, it corrects the
-// input and returns false. StatefulPods and Operations need no proof: this process writes them.
+// confirmInput reports, once for all grants of a reconcile, whether the cache was as new as the API server. The Pods of a large
+// application may lag by allowedCacheLag. If the cache was behind, it corrects the input. If the reconcile has skipped idle blocks, it may
+// return errReadAll or errAwaitEcho instead. StatefulPods and Operations need no check: this process writes them.
 func (c *Controller) confirmInput(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) (bool, error) {
 	sets, err := kube.ByName[v1alpha1.LiStatefulSet](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.Sets))
 	if err != nil {
@@ -41,22 +42,23 @@ func (c *Controller) confirmInput(ctx context.Context, in *plan.Input, grants []
 	if len(in.Idle) > 0 && plan.Basis(sets) != plan.Basis(in.Sets) {
 		return false, errReadAll
 	}
-	same := kube.Same(in.Sets, sets)
+	sameSets := kube.Same(in.Sets, sets)
 	in.Sets = sets
-	blocks, err := c.confirmBlocks(ctx, in)
+	sameBlocks, err := c.confirmBlocks(ctx, in)
 	switch {
 	case err != nil, c.podCacheIsFresh(in, app):
 		app.echoSentAt = time.Time{}
-		return same && blocks, err
+		return sameSets && sameBlocks, err
 	case len(in.Idle) > 0:
 		return false, c.sendEcho(ctx, in, grants, app)
 	}
-	pods, err := c.confirmPods(ctx, in)
-	return same && blocks && pods, err
+	samePods, err := c.confirmPods(ctx, in)
+	return sameSets && sameBlocks && samePods, err
 }
 
 // confirmBlocks reads live the PodIndexes that may have changed although their set has not, and reports whether the cache had the same.
 // Those are the ones of another generation, and those in which a pod is about to leave its node, since maintenance is canceled without an edit.
+// So are all PodIndexes of a guarded workload. The live ones replace those in the input.
 func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, error) {
 	leaving := map[string]bool{}
 	for i := range in.Held {
@@ -66,11 +68,11 @@ func (c *Controller) confirmBlocks(ctx context.Context, in *plan.Input) (bool, e
 	}
 	var sure, unsure []v1alpha1.PodIndex
 	for _, x := range in.Indexes {
-		vouches := func(s v1alpha1.LiStatefulSet) bool {
-			// What is wanted of a pod that another controller creates also changes without an edit.
+		provesCurrent := func(s v1alpha1.LiStatefulSet) bool {
+			// The desired state of a pod that another controller creates can change without an edit of the set.
 			return s.Name == x.Spec.Set && s.Generation == x.Spec.SetGeneration && workload.Of(&s).Creates()
 		}
-		if !leaving[x.Name] && slices.ContainsFunc(in.Sets, vouches) {
+		if !leaving[x.Name] && slices.ContainsFunc(in.Sets, provesCurrent) {
 			sure = append(sure, x)
 		} else {
 			unsure = append(unsure, x)

@@ -77,10 +77,10 @@ type application struct {
 	// wasReadLive is true once the application was read live in this leadership term.
 	wasReadLive bool
 	count       capCount
-	// gone are Operations that live reads proved gone. Never changed, but replaced.
+	// gone has the Operations that live reads proved gone. Inputs share the map, so it is replaced and never modified.
 	gone map[string]bool
-	// createdInTerm: this leadership term has seen the application without StatefulPods, so no earlier leader holds an approval for the
-	// present ones.
+	// createdInTerm is true if this leadership term has seen the application without StatefulPods. Then no earlier leader holds an
+	// approval for the present ones.
 	createdInTerm bool
 
 	// blocks are the idle blocks. newestPod is how far the watch of Pods was when the last reconcile began.
@@ -98,11 +98,11 @@ type application struct {
 	lastDecisions map[plan.Ref]plan.LastDecision
 	// policyStatus as last heard in this leadership term; nil before.
 	policyStatus *acmrequest.PolicyStatus
-	// placeholdersDeleted: no placeholder of an earlier release is left.
+	// placeholdersDeleted is true once deletePlaceholders has succeeded.
 	placeholdersDeleted bool
 	// dryRuns by Revision, for the targets of open updates.
 	dryRuns map[string]dryRun
-	// templates by revision, for open updates. Never changed, but replaced.
+	// templates by revision, for open updates. Inputs share the map, so it is replaced and never modified.
 	templates map[string]plan.Template
 }
 
@@ -214,7 +214,7 @@ func (c *Controller) planOnConfirmedInput(ctx context.Context, name types.Namesp
 	return in, p, nil
 }
 
-// readAndPlan reads the application and plans for it.
+// readAndPlan reads the application and plans for it. On the way it records changed policies, makes the dry runs, and deletes placeholders.
 func (c *Controller) readAndPlan(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, plan.Plan, error) {
 	app.readMu.Lock()
 	in, selection, err := c.readInput(ctx, name, app)
@@ -253,7 +253,8 @@ func (c *Controller) readAndPlan(ctx context.Context, name types.NamespacedName,
 	p := plan.Make(in)
 	app.lastDecisions = p.LastDecisions
 	app.newestPod = selection.NewestPod
-	if !app.acceptsOmitted && (p.Open || app.requestState.Wanted || app.requestState.Number > 0) { // the next request must cover all blocks
+	mayRequest := p.Open || app.requestState.Wanted || app.requestState.Number > 0
+	if mayRequest && !app.acceptsOmitted { // the next request must cover all blocks
 		p.Idle = nil
 	}
 	app.blocks.Keep(selection, p.Idle)
@@ -275,7 +276,7 @@ func (c *Controller) applicationState(name types.NamespacedName) *application {
 	return app
 }
 
-// forgetApplication drops an application of which nothing is left. Its request state's number is kept, since numbers grow in a
+// forgetApplication resets the state of an application whose objects are all gone. Its request state's number is kept, since numbers grow in a
 // leadership term.
 func (c *Controller) forgetApplication(name types.NamespacedName, p plan.Plan) {
 	c.asker.Unfollow(name)

@@ -72,7 +72,7 @@ func (t dryRun) withResult(text string, now time.Time) dryRun {
 }
 
 // dryRunPod returns why the API server would reject the StatefulPod's Pod. That is empty if the Pod would be accepted, or if only the
-// existing Pod is in the way.
+// existing Pod is in the way, or if a webhook does not support dry runs. Any other error of the dry run counts as a rejection.
 func (c *Controller) dryRunPod(ctx context.Context, spod *v1alpha1.StatefulPod, pods []corev1.Pod) (string, error) {
 	revision, err := c.revisionOf(ctx, types.NamespacedName{Namespace: spod.Namespace, Name: spod.Spec.Revision})
 	if apierrors.IsNotFound(err) {

@@ -25,16 +25,16 @@ var (
 // resort. It returns errAwaitEcho or errReadAll.
 func (c *Controller) sendEcho(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) error {
 	now := c.deps.Clock.Now()
-	touched := app.echoSentAt
+	sentAt := app.echoSentAt
 	app.echoSentAt = time.Time{}
 	at := slices.IndexFunc(in.Pods, func(p corev1.Pod) bool { return p.Name == grants[0].StatefulPod.Name })
 	switch {
 	case allowedCacheLag(*in) == 0:
 		return errReadAll
-	case now.Sub(touched) < allowedCacheLag(*in):
-		app.echoSentAt = touched
+	case now.Sub(sentAt) < allowedCacheLag(*in): // an earlier echo may still arrive in time
+		app.echoSentAt = sentAt
 		return errAwaitEcho
-	case !touched.IsZero(), at < 0:
+	case !sentAt.IsZero(), at < 0: // an earlier echo is overdue, or there is no Pod to write to
 		return errReadAll
 	}
 	pod := &in.Pods[at]

@@ -44,7 +44,7 @@ func (c *Controller) readInput(ctx context.Context, name types.NamespacedName, a
 	if err != nil {
 		return in, selection, err
 	}
-	if !app.wasReadLive { // after WithOwn, which forgets what it is shown
+	if !app.wasReadLive { // after WithOwn, which drops each noted object that its list already has
 		noteNewer(c.deps.StatefulPods, in.StatefulPods, cached.StatefulPods)
 		noteNewer(c.operationsWritten, in.Operations, cached.Operations)
 		app.wasReadLive = true
@@ -55,7 +55,8 @@ func (c *Controller) readInput(ctx context.Context, name types.NamespacedName, a
 	return in, selection, c.proveOperationsGone(ctx, &in, app)
 }
 
-// noteNewer remembers the objects that are newer in the live read than in the cache.
+// noteNewer remembers the objects that are newer in the live read than in the cache. It notes all live objects, and Latest then drops
+// those that the cache has too.
 func noteNewer[T any, P kube.Object[T]](w *kube.Written[P], live, cached []T) {
 	for i := range live {
 		w.Note(&live[i])
@@ -156,7 +157,8 @@ func (c *Controller) readOptionalInputs(ctx context.Context, in *plan.Input, sel
 	return reads.Err
 }
 
-// proveStatefulPodsAbsent checks by live reads the uncached StatefulPods that live instances are about to change or remove.
+// proveStatefulPodsAbsent checks by live reads the uncached StatefulPods that open Operations are about to change or remove.
+// It adds each to in.Absent or, if it exists, to in.StatefulPods.
 func (c *Controller) proveStatefulPodsAbsent(ctx context.Context, in *plan.Input) error {
 	have := make(map[string]bool, len(in.StatefulPods))
 	for i := range in.StatefulPods {
@@ -188,7 +190,8 @@ func (c *Controller) proveStatefulPodsAbsent(ctx context.Context, in *plan.Input
 	return nil
 }
 
-// proveOperationsGone checks by live reads the uncached Operations that grants name. Names never come back, so once is enough.
+// proveOperationsGone checks by live reads the uncached Operations that grants name. It checks each name once, since a PodIndex never
+// reuses a name.
 func (c *Controller) proveOperationsGone(ctx context.Context, in *plan.Input, app *application) error {
 	have := make(map[string]bool, len(in.Operations))
 	for i := range in.Operations {

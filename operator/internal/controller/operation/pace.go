@@ -28,14 +28,15 @@ type pace struct {
 	// unplannedAtStart is the count of unplanned changes when the last reconcile began.
 	unplannedAtStart int64
 
+	// began is when the delay began.
 	began time.Time
-	// The delay ends at soonest after an unplanned change, and else at latest. It ends at once when awaited steps have ended.
+	// The delay ends at soonest after an unplanned change, and else at latest. It ends at once when ended reaches awaited.
 	soonest, latest time.Time
 	awaited         int64
 }
 
 // remainingDelay returns how long the next reconcile still has to wait. It never postpones the heartbeat that follows the last request.
-func (p *pace) remainingDelay(now, asked time.Time) time.Duration {
+func (p *pace) remainingDelay(now, lastRequest time.Time) time.Duration {
 	end := p.latest
 	switch {
 	case p.ended.Load() >= p.awaited:
@@ -43,7 +44,7 @@ func (p *pace) remainingDelay(now, asked time.Time) time.Duration {
 	case p.unplanned.Load() != p.unplannedAtStart:
 		end = p.soonest
 	}
-	if beat := asked.Add(plan.Heartbeat); beat.After(p.began) && beat.Before(end) {
+	if beat := lastRequest.Add(plan.Heartbeat); beat.After(p.began) && beat.Before(end) {
 		end = beat
 	}
 	return max(0, end.Sub(now))

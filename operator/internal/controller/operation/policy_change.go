@@ -22,7 +22,8 @@ import (
 var errPolicyChanged = errors.New("a set's policy has changed again, or the change is recorded already")
 
 // recordPolicyChanges stores each set's new policy or ACM, and emits an Event, before any request goes to it. So a change has no effect
-// without its Event, however soon it is undone, and whether or not a webhook saw it.
+// without its Event, however soon it is undone, and whether or not a webhook saw it. If only a Policy object of the same name is
+// new, that is stored without an Event.
 func (c *Controller) recordPolicyChanges(ctx context.Context, in plan.Input) error {
 	for i := range in.Sets {
 		was := in.Sets[i].Status.DecidedBy

@@ -54,13 +54,13 @@ func (c *Controller) dueStatuses(p plan.Plan) (due []*plan.StatusWrite, wait tim
 	for i := range p.Statuses {
 		s := &p.Statuses[i]
 		entries := len(s.Operation.Spec.Instances)
-		moves := s.Operation.Status.Progress != s.Before.Progress && !strings.HasPrefix(s.Operation.Status.Progress, "0/")
-		if moves && entries > smallOperation {
+		progressed := s.Operation.Status.Progress != s.Before.Progress && !strings.HasPrefix(s.Operation.Status.Progress, "0/")
+		if progressed && entries > smallOperation {
 			entries *= progressFactor
 		}
 		left := c.limiter.Wait(client.ObjectKeyFromObject(s.Operation), entries)
 		switch {
-		case s.Urgent, left == 0 && moves:
+		case s.Urgent, left == 0 && progressed:
 			due = append(due, s)
 		case left == 0 && waiting < maxWaitingEntries:
 			due = append(due, s)
@@ -107,13 +107,13 @@ func (c *Controller) emitEvents(s *plan.StatusWrite) {
 	}
 	for _, i := range s.Operation.Status.Instances {
 		old := before[i.Pod]
-		code := firstReason(i.Reasons)
-		oldCode := firstReason(old.Reasons)
-		if len(i.Reasons) > 0 && (i.Verdict != old.Verdict || code.Code != oldCode.Code) {
-			event.Decision(c.deps.Events, s.Operation, i.Pod, i.Verdict, code.Code, code.Message)
+		reason := firstReason(i.Reasons)
+		oldReason := firstReason(old.Reasons)
+		if len(i.Reasons) > 0 && (i.Verdict != old.Verdict || reason.Code != oldReason.Code) {
+			event.Decision(c.deps.Events, s.Operation, i.Pod, i.Verdict, reason.Code, reason.Message)
 		}
-		if i.Verdict != "" && (i.Verdict != old.Verdict || code.Code != oldCode.Code) {
-			c.deps.Metrics.Decision(i.Verdict, code.Code)
+		if i.Verdict != "" && (i.Verdict != old.Verdict || reason.Code != oldReason.Code) {
+			c.deps.Metrics.Decision(i.Verdict, reason.Code)
 		}
 		movedAsAsked := s.Operation.Spec.Type == v1alpha1.Disrupt && i.State == v1alpha1.Succeeded
 		if i.State.Ended() && !old.State.Ended() && !movedAsAsked {

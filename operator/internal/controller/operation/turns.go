@@ -14,7 +14,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
-// turnChanged passes the changes of a Node on which a step may go on, or has to stop asking.
+// turnChanged passes a Node's update if its turn is new, or has another state or deadline. A step may then go on, or have to wait again.
 var turnChanged = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 	old := turn.Of(e.ObjectOld.(*corev1.Node))
 	next := turn.Of(e.ObjectNew.(*corev1.Node))

@@ -34,14 +34,15 @@ const (
 	conflictRetry = 50 * time.Millisecond
 	// takenRetry is when to reconcile again while an object of an earlier set has a name that is needed.
 	takenRetry = time.Second
-	// turnRetry is when to check again whether another block's scale-in has ended.
-	turnRetry = time.Second
+	// scaleInRetry is when to check again whether another block's scale-in has ended.
+	scaleInRetry = time.Second
 	// busyRetry is when to check again whether another block's live reconcile has ended.
 	busyRetry = 200 * time.Millisecond
 	// workers serve different blocks: a reconcile with live reads mostly waits.
 	workers = 8
 	// coalesceFor gathers changes of StatefulPods, which rarely need an Operation.
-	coalesceFor    = 100 * time.Millisecond
+	coalesceFor = 100 * time.Millisecond
+	// gatherForIndex is the delay for each index of the block, for a change that only affects a count.
 	gatherForIndex = 20 * time.Millisecond
 )
 
@@ -80,7 +81,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return reconcile.Result{}, err
 	}
 	p := plan.Make(in)
-	awaited := len(in.Operations) > cached
+	cacheLacksCreated := len(in.Operations) > cached
 	if len(p.Reserved)+len(p.Expired)+len(p.Ownerless)+len(p.Missing) > 0 {
 		// Two blocks of a set must not reserve a scale-in at the same time.
 		set := req.Namespace + "/" + in.Index.Spec.Set
@@ -103,9 +104,9 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		return kube.ResultOf(err, conflictRetry)
 	}
 	if p.WaitsForScaleIn {
-		wait = kube.Sooner(wait, turnRetry)
+		wait = kube.Sooner(wait, scaleInRetry)
 	}
-	if awaited { // it may have been deleted already, and then no further event comes
+	if cacheLacksCreated { // such an Operation may have been deleted already, and then no further event comes
 		wait = kube.Sooner(wait, kube.Trusted)
 	}
 	return reconcile.Result{RequeueAfter: kube.Sooner(wait, p.RequeueAt.Sub(in.Now))}, nil

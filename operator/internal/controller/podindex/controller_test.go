@@ -176,7 +176,7 @@ func TestShrinkingTakesOneIndexAtATimeAcrossBlocks(t *testing.T) {
 	w.stage(1, entries("r1", nil, 256))
 	w.stage(0, entries("r1", []int32{0}, 255))
 	w.pods("r1", 0, 255, 256)
-	require.Equal(t, turnRetry, w.reconcile(0).RequeueAfter, "256 goes first")
+	require.Equal(t, scaleInRetry, w.reconcile(0).RequeueAfter, "256 goes first")
 	require.Empty(t, w.operations())
 	w.settle(1)
 	w.reconcile(0)

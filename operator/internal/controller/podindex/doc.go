@@ -1,7 +1,7 @@
 // Package podindex reconciles PodIndexes. It reserves the indices that differ from their desired state, and creates one
 // Operation for each reservation. It removes both after they have ended. No other controller creates Operations.
 //
-// It reads: PodIndexes, Operations, StatefulPods, LiStatefulSets.
+// It reads: PodIndexes, Operations, StatefulPods, LiStatefulSets, PVCs.
 // It writes: PodIndex.status, Operation.spec (once, at creation); it removes complete Operations after a while.
 // It may not: touch Pods, PVCs, StatefulPods or the status of Operations, nor call an ACM.
 //

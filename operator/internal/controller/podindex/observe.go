@@ -14,7 +14,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/podindex"
 )
 
-// readInput reads a block through r. It returns false if the block is gone or terminating.
+// readInput reads a block through r. It returns false if the block is gone, terminating or without an owner.
 func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.NamespacedName) (plan.Input, bool, error) {
 	in := plan.Input{Index: &v1alpha1.PodIndex{}, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: r, Namespace: key.Namespace}

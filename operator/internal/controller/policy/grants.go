@@ -59,13 +59,13 @@ func (c *Grants) SetupWithManager(mgr ctrl.Manager) error {
 		return []reconcile.Request{kube.Request(o.GetNamespace(), secretsGrant)}
 	})
 	secretsOf := func(o client.Object) []string { return o.(*v1alpha1.LiStatefulSet).Status.Secrets }
-	named := predicate.NewPredicateFuncs(func(o client.Object) bool { return len(secretsOf(o)) > 0 })
-	named.UpdateFunc = func(e ctrlevent.UpdateEvent) bool {
+	secretsChanged := predicate.NewPredicateFuncs(func(o client.Object) bool { return len(secretsOf(o)) > 0 })
+	secretsChanged.UpdateFunc = func(e ctrlevent.UpdateEvent) bool {
 		return !slices.Equal(secretsOf(e.ObjectOld), secretsOf(e.ObjectNew))
 	}
 	return builder.ControllerManagedBy(mgr).Named("policy-grants").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.Policy{}, namespace, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
-		Watches(&v1alpha1.LiStatefulSet{}, namespace, builder.WithPredicates(named)).Complete(c)
+		Watches(&v1alpha1.LiStatefulSet{}, namespace, builder.WithPredicates(secretsChanged)).Complete(c)
 }
 
 // Reconcile writes the Role and RoleBindings of one namespace. The Policies and sets that need them are their owners, so they are
@@ -138,11 +138,11 @@ func (c *Grants) applyIfChanged(ctx context.Context, grant client.Object) error 
 	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(want), have); client.IgnoreNotFound(err) != nil {
 		return err
 	}
-	switch {
-	case len(want.GetOwnerReferences()) > 0:
-	case have.GetUID() == "":
-		return nil
-	default:
+	if len(want.GetOwnerReferences()) == 0 {
+		exists := have.GetUID() != ""
+		if !exists {
+			return nil
+		}
 		return client.IgnoreNotFound(c.Client.Delete(ctx, have))
 	}
 	ours := func(u *unstructured.Unstructured) []any {

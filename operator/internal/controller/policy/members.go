@@ -40,7 +40,7 @@ type Members struct {
 	Clock   clock.PassiveClock
 	Events  event.Recorder
 	See     func(context.Context, *v1alpha1.LiStatefulSet) plan.Sight
-	// next maps a request to the plan.Look that its next reconcile begins with. Losing it only delays a message.
+	// next maps a request to the plan.MemberCheck that its next reconcile begins with. Losing it only delays a message.
 	next     sync.Map
 	inFlight quota.Usage
 }

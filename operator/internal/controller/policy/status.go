@@ -42,7 +42,7 @@ type Status struct {
 	Live   client.Reader
 	Clock  clock.PassiveClock
 	Report func(ctx context.Context, p *v1alpha1.Policy, sets map[string]string) plan.Report
-	// busy are the namespaces that have a worker: members that hang must not take the workers of other teams.
+	// busy has the namespaces that are being reconciled. Each gets one worker, so that one team's hanging members cannot occupy all workers.
 	busy sync.Map
 }
 

@@ -20,6 +20,7 @@ import (
 const admissionLimit = 10 * time.Second
 
 // Pods that are updated to one Revision within admissionTTL share a dry run, if admission has left the containers as they were.
+// The cache of those dry runs has at most admissionsKept entries.
 const (
 	admissionTTL   = 10 * time.Second
 	admissionsKept = 1024
@@ -62,7 +63,8 @@ func (c *Controller) dryRunNewPod(ctx context.Context, in *plan.Input) error {
 	return nil
 }
 
-// sameImagesAndResources reports whether the containers have the images and resources that were asked for. A change may differ from pod to pod.
+// sameImagesAndResources reports whether the containers have the images and resources that were asked for. If admission
+// changes them, it may do so differently for each Pod, so the dry run cannot be shared.
 func sameImagesAndResources(asked, admitted []corev1.Container) bool {
 	return slices.EqualFunc(asked, admitted, func(a, b corev1.Container) bool {
 		return a.Image == b.Image && equality.Semantic.DeepEqual(a.Resources, b.Resources)

@@ -129,7 +129,8 @@ func (c *Controller) notingPod(pod *corev1.Pod, write func(context.Context) erro
 	}
 }
 
-// growPVCs requests larger PVCs. A refusal, as by a storage class that cannot expand, is remembered and stops nothing else.
+// growPVCs requests larger PVCs. After a refusal, as by a storage class that cannot expand, it remembers the refusal, skips the remaining
+// PVCs and returns nil.
 func (c *Controller) growPVCs(ctx context.Context, in plan.Input, pvcs []*corev1.PersistentVolumeClaim) error {
 	key := client.ObjectKeyFromObject(in.StatefulPod)
 	for _, pvc := range pvcs {
@@ -154,7 +155,8 @@ func (c *Controller) countCall(verb string, err error) error {
 	return err
 }
 
-// errOvertaken: more pods are down than when the act was approved, a guarded workload has changed, or another process may lead.
+// errOvertaken is returned if more pods are down than when the act was approved, a guarded workload has changed, or another process
+// may lead.
 var errOvertaken = errors.New("the approval is out of date")
 
 // callUnderApproval makes the call only if the caps still allow it, this process leads, and the approval is neither revoked nor expired.

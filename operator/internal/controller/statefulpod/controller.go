@@ -58,7 +58,7 @@ const (
 type Controller struct {
 	deps kube.Deps
 	pods *kube.Pods
-	// creation holds refusals to create a Pod or a PVC; growth holds refusals to grow a PVC.
+	// creation holds refused calls, mostly creates of a Pod or a PVC; growth holds refusals to grow a PVC.
 	creation, growth *lastErrors
 	// seen are Pods as last written or read live, until the cache has caught up.
 	seen     *kube.Written[*corev1.Pod]
@@ -117,7 +117,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	c.creation.forget(req.NamespacedName)
 	if len(p.FilledPVCs) > 0 {
-		return reconcile.Result{RequeueAfter: conflictRetry}, nil // what was noted changes the status
+		return reconcile.Result{RequeueAfter: conflictRetry}, nil // NoteFilled has changed the PVCs, and with them the status
 	}
 	return c.updateStatus(ctx, in, p)
 }
@@ -175,7 +175,7 @@ func (c *Controller) settleUnknownOutcome(in plan.Input) {
 // handleError turns the error of a call into a retry, a message in the status, nothing, or a failed reconcile. An admission webhook
 // that does not answer causes an internal error of the API server, which lasts until a person fixes it.
 func (c *Controller) handleError(ctx context.Context, in plan.Input, p plan.Plan, err error) (reconcile.Result, error) {
-	changes := p.Verb == plan.UpdatePod || p.Verb == plan.ResizePod
+	updatesInPlace := p.Verb == plan.UpdatePod || p.Verb == plan.ResizePod
 	var refused evictionRefused
 	switch {
 	case errors.As(err, &refused):
@@ -187,7 +187,7 @@ func (c *Controller) handleError(ctx context.Context, in plan.Input, p plan.Plan
 		return reconcile.Result{RequeueAfter: firstRetry}, nil
 	case isOutdated(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
-	case kube.IsRefused(err) && changes && !kube.IsOverQuota(err):
+	case kube.IsRefused(err) && updatesInPlace && !kube.IsOverQuota(err):
 		in.Impossible = fmt.Sprintf("the API server refuses to update the Pod in place: %v", err)
 		return c.updateStatus(ctx, in, planStep(in))
 	case kube.IsRefused(err), apierrors.IsInternalError(err) && (p.Verb == plan.CreatePod || len(p.CreatePVCs) > 0):

@@ -50,8 +50,8 @@ func (c *Controller) evictPod(ctx context.Context, pods *kube.Pods, in plan.Inpu
 	return pods.DeletePod(ctx, in.Pod, gracePeriod)
 }
 
-// checkPDBRefusal returns nil if the set's own PDB has caused the refusal, and otherwise an evictionRefused. The own PDB is only for
-// evictions that no policy has approved.
+// checkPDBRefusal returns nil if the set's own PDB has caused the refusal: no other PDB selects the Pod, or only one that allows a
+// disruption. Otherwise it returns an evictionRefused. The own PDB is only for evictions that no policy has approved.
 func (c *Controller) checkPDBRefusal(ctx context.Context, in plan.Input) error {
 	reads := &kube.Reads{From: c.deps.Live, Namespace: in.Pod.Namespace}
 	own, others := workload.PDBsOf(in.Pod, in.StatefulPod.Spec.Set, kube.List(ctx, reads, &policyv1.PodDisruptionBudgetList{}).Items)

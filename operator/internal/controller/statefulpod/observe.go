@@ -35,7 +35,7 @@ func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.N
 		in.StatefulPod = written
 	}
 	pod := &corev1.Pod{}
-	runs, err := kube.Get(ctx, r, key, pod)
+	podExists, err := kube.Get(ctx, r, key, pod)
 	if err != nil {
 		return in, false, err
 	}
@@ -44,7 +44,7 @@ func (c *Controller) readInput(ctx context.Context, r client.Reader, key types.N
 			in.Approval = &held
 		}
 	}
-	if runs {
+	if podExists {
 		in.Pod = c.newestPod(r, pod)
 	}
 	for _, name := range plan.PVCNames(in.StatefulPod) {
@@ -102,8 +102,8 @@ func (c *Controller) readRevisions(ctx context.Context, _ client.Reader, in *pla
 	return c.dryRunNewPod(ctx, in)
 }
 
-// readSiblings reads the index's other StatefulPods and their Pods, if it ever had any. They may share PVCs or a hostname
-// with a Pod to create, or use PVCs that are to be deleted.
+// readSiblings reads the index's other StatefulPods and their Pods, if the Pod is missing. They may share PVCs or a hostname
+// with a Pod to create, or use PVCs that are to be deleted. Before a create, it skips an index that never had another StatefulPod.
 func (c *Controller) readSiblings(ctx context.Context, r client.Reader, in *plan.Input) error {
 	s := &in.StatefulPod.Spec
 	if in.Pod != nil {
@@ -125,7 +125,7 @@ func (c *Controller) readSiblings(ctx context.Context, r client.Reader, in *plan
 	return reads.Err
 }
 
-// isOnlyIncarnation reports whether the index has never had another StatefulPod.
+// isOnlyIncarnation reports whether the cached PodIndex shows that the index has never had another StatefulPod.
 func (c *Controller) isOnlyIncarnation(ctx context.Context, s *v1alpha1.StatefulPod) (bool, error) {
 	block, err := c.cachedBlock(ctx, s)
 	return s.Spec.Incarnation == 0 && block != nil && highestIncarnation(block, s.Spec.Index) == 0, err
@@ -199,7 +199,7 @@ func (c *Controller) readNodeState(ctx context.Context, r client.Reader, in *pla
 	return c.readVolumeReach(ctx, in)
 }
 
-// readAvoidedNodes sets in.Unavoided to those of spec.avoidNodes that a new Pod need not avoid. Where Nodes may not be read, that is all
+// readAvoidedNodes sets in.NodesWithoutRule to those of spec.avoidNodes that a new Pod need not avoid. Where Nodes may not be read, that is all
 // of them, since no mark is seen either.
 func (c *Controller) readAvoidedNodes(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
 	s := in.StatefulPod
@@ -358,7 +358,7 @@ func (c *Controller) ownerOf(ctx context.Context, r client.Reader, spod *v1alpha
 }
 
 // wantedAgain reads live whether a scaled-in index is desired again, because deleting a StatefulPod or its PVCs
-// cannot be undone. It returns a conflict while the set's last edit has not reached the PodIndex.
+// cannot be undone. It also returns true if the PodIndex or the set is gone. It returns a conflict while the set's last edit has not reached the PodIndex.
 func (c *Controller) wantedAgain(ctx context.Context, spod *v1alpha1.StatefulPod) (bool, error) {
 	if spod.Spec.Grant.Type != v1alpha1.ScaleIn {
 		return false, nil

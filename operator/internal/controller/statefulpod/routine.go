@@ -41,7 +41,8 @@ func (c *Controller) canActOnCache(ctx context.Context, in plan.Input, p plan.Pl
 // does not protect against a sibling that has the same PVCs.
 func (c *Controller) canCreateOnCache(ctx context.Context, in plan.Input) (bool, error) {
 	last, known := c.seen.Peek(client.ObjectKeyFromObject(in.StatefulPod))
-	if known && string(last.UID) != in.StatefulPod.Spec.Grant.PodUID {
+	sawAnotherPod := known && string(last.UID) != in.StatefulPod.Spec.Grant.PodUID
+	if sawAnotherPod {
 		return false, nil
 	}
 	if only, err := c.isOnlyIncarnation(ctx, in.StatefulPod); err != nil || !only {

@@ -30,7 +30,7 @@ const (
 	fieldOwner = client.FieldOwner("assent-turn")
 	// coalesceFor batches changes: each reconcile reads the whole cluster.
 	coalesceFor = 100 * time.Millisecond
-	// resyncEvery is for what time alone changes, and conflictRetry for a write conflict on a Node.
+	// resyncEvery is when to reconcile again while the plan depends on the time, and conflictRetry when to do so after a write conflict.
 	resyncEvery   = 3 * time.Second
 	conflictRetry = 50 * time.Millisecond
 )

@@ -18,21 +18,22 @@ import (
 
 // tally counts what happens between two reconciles. A new leader starts from zero.
 type tally struct {
-	deps  kube.Deps
-	asked []plan.LeavingPod
-	at    time.Time
+	deps kube.Deps
+	// leaving are the pods that waited to leave their nodes at the last reconcile, and at is the time of that reconcile.
+	leaving []plan.LeavingPod
+	at      time.Time
 }
 
 // updateMetrics adds the time for which sets have held nodes, and counts the pods that were removed while they still waited.
-func (t *tally) updateMetrics(ctx context.Context, asked []plan.LeavingPod, now time.Time) (err error) {
-	still := make(map[types.UID]bool, len(asked))
+func (t *tally) updateMetrics(ctx context.Context, leaving []plan.LeavingPod, now time.Time) (err error) {
+	stillLeaving := make(map[types.UID]bool, len(leaving))
 	counted := map[[3]string]bool{}
-	for _, a := range asked {
-		still[a.UID] = true
+	for _, a := range leaving {
+		stillLeaving[a.UID] = true
 	}
-	before := t.asked
+	before := t.leaving
 	passed := now.Sub(t.at)
-	t.asked = asked
+	t.leaving = leaving
 	t.at = now
 	for _, a := range before {
 		key := [3]string{a.Node, a.Namespace, a.Set}
@@ -40,7 +41,7 @@ func (t *tally) updateMetrics(ctx context.Context, asked []plan.LeavingPod, now 
 			counted[key] = true
 			t.deps.Metrics.Blocked(a.Namespace, a.Set, a.Code, passed.Seconds())
 		}
-		if !still[a.UID] {
+		if !stillLeaving[a.UID] {
 			err = errors.Join(err, t.countForced(ctx, a))
 		}
 	}
@@ -56,6 +57,7 @@ func (t *tally) countForced(ctx context.Context, a plan.LeavingPod) error {
 	s := &v1alpha1.StatefulPod{}
 	pod := &corev1.Pod{}
 	node := &corev1.Node{}
+	// A StatefulPod that is gone or cannot be read counts as granted, so that nothing is reported on a guess.
 	granted := func(from *kube.Reads) bool {
 		if !from.Get(ctx, a.Pod, s) {
 			return true

@@ -142,7 +142,7 @@ func (k *Keeper) Keep(ctx context.Context) error {
 // syncOnce is one attempt of Keep.
 func (k *Keeper) syncOnce(ctx context.Context) error {
 	// The configurations are read before the Secret. Otherwise a CA that another replica adds in between would look outdated.
-	configurations, absent, untrusted := k.readConfigurations(ctx)
+	configurations, absent, configErr := k.readConfigurations(ctx)
 	content, err := k.renewSecret(ctx, k.Name, withToken(func(have map[string][]byte) (map[string][]byte, error) {
 		return Renew(have, k.Names, k.Clock.Now(), k.Random)
 	}, k.Random))
@@ -152,21 +152,21 @@ func (k *Keeper) syncOnce(ctx context.Context) error {
 	k.rotation.advancePhase(content[KeyTrusted], k.Clock.Now())
 	k.storeAcceptedTokens(string(content[KeyToken]), configurations)
 	for _, o := range configurations {
-		untrusted = errors.Join(untrusted, k.writeCAsAndToken(ctx, o, string(content[KeyToken])))
+		configErr = errors.Join(configErr, k.writeCAsAndToken(ctx, o, string(content[KeyToken])))
 	}
-	forACM := k.keepForACM(ctx, content)
-	if untrusted == nil && client.IgnoreNotFound(forACM) == nil {
+	acmErr := k.keepForACM(ctx, content)
+	if configErr == nil && client.IgnoreNotFound(acmErr) == nil {
 		k.rotation.startPhaseTimer(k.Clock.Now())
 	}
-	return errors.Join(untrusted, errors.Join(absent...), forACM, k.updateServingCertificate(content, untrusted == nil))
+	return errors.Join(configErr, errors.Join(absent...), acmErr, k.updateServingCertificate(content, configErr == nil))
 }
 
 // updateServingCertificate switches to the Secret's certificate once the API servers have had time to learn its CA. A replica whose
 // certificate is missing or about to expire only waits until the CA is written.
-func (k *Keeper) updateServingCertificate(content map[string][]byte, written bool) error {
+func (k *Keeper) updateServingCertificate(content map[string][]byte, caIsWritten bool) error {
 	old := k.serving.Load()
 	usable := old != nil && k.Clock.Now().Add(phaseLength).Before(old.Leaf.NotAfter)
-	waitsForCA := k.rotation.phase == announcing && (usable || !written)
+	waitsForCA := k.rotation.phase == announcing && (usable || !caIsWritten)
 	if k.NoWebhooks || waitsForCA {
 		return nil
 	}
