@@ -17,7 +17,7 @@ import (
 const (
 	// actionLimit leaves the ACM time for a recorded undo, and then for the Policy's present one.
 	actionLimit = (2*v1alpha1.MaxCallSeconds + 5) * time.Second
-	// maxFailure is what a record keeps of a failure, or of an answer.
+	// maxFailure is the size in bytes to which a record's failure and answer are cut.
 	maxFailure = 400
 )
 

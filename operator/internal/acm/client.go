@@ -57,6 +57,8 @@ type applicationState struct {
 	// unreachable is true if the last request reached no ACM. Any notification is then a reason to retry.
 	unreachable bool
 
+	// followed is what the stream of notifications is about, and unfollow closes that stream. notified is true from a notification that
+	// calls for a new request until Notified has returned it.
 	followed watchTarget
 	unfollow context.CancelFunc
 	notified bool

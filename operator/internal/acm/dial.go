@@ -19,7 +19,7 @@ import (
 	"assent.dev/assent/proto/acm/transport"
 )
 
-// Connections to ACMs, by the name that a set's spec.acm says.
+// Connections to ACMs, by the name in a set's spec.acm.
 type Connections map[string]grpc.ClientConnInterface
 
 // Files are the operator's certificate, its key and the CAs of the ACMs' certificates.

@@ -51,7 +51,8 @@ func (p Policies) Find(ctx context.Context, set *v1alpha1.LiStatefulSet) acmrequ
 	return acmrequest.PolicyLookup{Found: answered}
 }
 
-// previewForLookup returns the first reason against disrupting the pod, unless a rule gave it, and whether an ACM answered.
+// previewForLookup previews a disruption of the pod. It returns the first reason against it, and whether an ACM answered.
+// The reason is nil if there is none, or if a rule of the policy gave it.
 func (p Policies) previewForLookup(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) (*acmv1.Reason, bool) {
 	conn := p.Connections[acm]
 	if conn == nil {

@@ -42,9 +42,9 @@ func (p Policies) callPolicyService(ctx context.Context, object *v1alpha1.Policy
 	}
 }
 
-// Check finds the mistakes of a Policy that is being applied.
+// Check returns the mistakes of a Policy that is being applied. If the call to the ACM fails, it returns only a warning.
 func (p Policies) Check(ctx context.Context, object *v1alpha1.Policy) (problems, warnings []string) {
-	silent := p.callPolicyService(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) error {
+	failure := p.callPolicyService(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) error {
 		raw, err := json.Marshal(object)
 		if err != nil {
 			return err
@@ -53,8 +53,8 @@ func (p Policies) Check(ctx context.Context, object *v1alpha1.Policy) (problems,
 		problems, warnings = r.GetProblems(), r.GetWarnings()
 		return err
 	})
-	if silent != "" {
-		return nil, []string{acmv1.UncheckedWarning(object.Namespace, object.Name, silent)}
+	if failure != "" {
+		return nil, []string{acmv1.UncheckedWarning(object.Namespace, object.Name, failure)}
 	}
 	return problems, warnings
 }
@@ -63,7 +63,7 @@ func (p Policies) Check(ctx context.Context, object *v1alpha1.Policy) (problems,
 func (p Policies) Report(ctx context.Context, object *v1alpha1.Policy, sets map[string]string) policy.Report {
 	var r *acmv1.GetPolicyResponse
 	var unsupported bool
-	silent := p.callPolicyService(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) (err error) {
+	failure := p.callPolicyService(ctx, object, func(ctx context.Context, acm acmv1.PolicyServiceClient) (err error) {
 		r, err = acm.GetPolicy(ctx, &acmv1.GetPolicyRequest{
 			Cluster: p.Cluster, Namespace: object.Namespace, Name: object.Name, Sets: sets, StoredDigest: policy.StoredDigest(object),
 		})
@@ -71,7 +71,7 @@ func (p Policies) Report(ctx context.Context, object *v1alpha1.Policy, sets map[
 		return err
 	})
 	report := policy.Report{
-		Silent: silent, Unsupported: unsupported, Current: r.GetUid() == string(object.UID) && r.GetGeneration() == object.Generation,
+		Silent: failure, Unsupported: unsupported, Current: r.GetUid() == string(object.UID) && r.GetGeneration() == object.Generation,
 		Revision: acmv1.CutBundleError(r.GetRevision()), Problem: acmv1.CutBundleError(r.GetProblem()), Floor: acmv1.CutBundleError(r.GetFloor()),
 		OutdatedTests: acmv1.CutBundleError(r.GetOutdatedTests()),
 		Members:       map[string][]v1alpha1.PolicyMember{}, LastGood: r.GetLastGood(), LastGoodDigest: r.GetLastGoodDigest(),

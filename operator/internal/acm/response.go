@@ -17,7 +17,7 @@ import (
 )
 
 // An Operation's status holds 256 decisions, and must fit into etcd's 1.5 MiB. So one decision's reasons and needs each
-// have a size in JSON.
+// have a size limit, measured as JSON. A frame is what one entry takes without its values.
 const (
 	maxReasonBytes = 2048
 	maxNeedBytes   = 1536
@@ -73,7 +73,8 @@ func decisionOf(d *acmv1.Decision) (acmrequest.Decision, error) {
 	return out, readVerdictFields(&out, d)
 }
 
-// reasonsOf keeps the codes of the first reasons. Their messages share the room that is left, the first one first.
+// reasonsOf converts the first reasons within maxReasonBytes. It keeps all their codes. The remaining bytes go to the subjects and then
+// to the messages, in order: a subject that does not fit is dropped, and a message is cut.
 func reasonsOf(all []*acmv1.Reason) (out []v1alpha1.Reason) {
 	left := maxReasonBytes
 	for _, r := range all[:min(len(all), acmv1.MaxReasons)] {

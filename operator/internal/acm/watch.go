@@ -97,7 +97,7 @@ func (c *Client) keepWatching(ctx context.Context, application types.NamespacedN
 	for {
 		heard, err := c.receiveNotifications(route, application, client, request)
 		if heard {
-			// It was the right replica, and is again once it is back.
+			// That replica was responsible for the application. A new route tries it first again.
 			wait = firstWait
 			route = c.routeToReplica(ctx, application)
 		}

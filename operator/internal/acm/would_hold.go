@@ -69,15 +69,16 @@ func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, 
 	return acmv1.NewClusterManagerServiceClient(conn).Preview(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), request)
 }
 
-// observedStepOf returns the verdict and the first reason of a preview, or nil for a plain approval. A failed call counts as a deferral.
+// observedStepOf returns the verdict and the first reason of a preview, or nil for a plain approval or a decision without reasons.
+// A failed call, or a response without a decision, counts as a deferral.
 func observedStepOf(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {
 	switch {
 	case status.Code(err) == codes.DeadlineExceeded:
-		return heldFor(acmrequest.Defer, acmrequest.CodeTimeout, fmt.Sprintf("the ACM did not answer within %s", observeLimit))
+		return newHeldStep(acmrequest.Defer, acmrequest.CodeTimeout, fmt.Sprintf("the ACM did not answer within %s", observeLimit))
 	case err != nil:
-		return heldFor(acmrequest.Defer, acmrequest.CodeUnavailable, status.Convert(err).Message())
+		return newHeldStep(acmrequest.Defer, acmrequest.CodeUnavailable, status.Convert(err).Message())
 	case len(response.GetDecisions()) == 0:
-		return heldFor(acmrequest.Defer, acmrequest.CodeFactsBehind, "the ACM has not seen this pod yet")
+		return newHeldStep(acmrequest.Defer, acmrequest.CodeFactsBehind, "the ACM has not seen this pod yet")
 	}
 	d := response.GetDecisions()[0]
 	// The policy's own reason says more than a full cap.
@@ -85,8 +86,8 @@ func observedStepOf(response *acmv1.PreviewResponse, err error) *v1alpha1.Observ
 	if held != nil || d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(d.GetReasons()) == 0 {
 		return held
 	}
-	held = heldFor(acmrequest.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
-	return withKind(held, d.GetReasons())
+	held = newHeldStep(acmrequest.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
+	return markUnknownFact(held, d.GetReasons())
 }
 
 // wouldHold reads the warning of mode Observe; nil without one.
@@ -94,7 +95,7 @@ func wouldHold(d *acmv1.Decision) *v1alpha1.ObservedStep {
 	for _, w := range d.GetWarnings() {
 		if verdict, ok := wouldVerdicts[w.GetCode()]; ok {
 			code, message, _ := strings.Cut(w.GetMessage(), ": ")
-			return withKind(heldFor(verdict, code, message), reasonsBehind(w, code))
+			return markUnknownFact(newHeldStep(verdict, code, message), reasonsBehind(w, code))
 		}
 	}
 	return nil
@@ -109,9 +110,9 @@ func reasonsBehind(warning *acmv1.Reason, firstCode string) []*acmv1.Reason {
 	return reasons
 }
 
-// withKind marks the step if any reason is about a missing fact. The other reasons may only follow from that one: a member that is
+// markUnknownFact marks the step if any reason is about a missing fact. The other reasons may only follow from that one: a member that is
 // unknown also counts against a quorum.
-func withKind(held *v1alpha1.ObservedStep, reasons []*acmv1.Reason) *v1alpha1.ObservedStep {
+func markUnknownFact(held *v1alpha1.ObservedStep, reasons []*acmv1.Reason) *v1alpha1.ObservedStep {
 	if slices.ContainsFunc(reasons, lacksFact) {
 		held.Reason.Kind = v1alpha1.KindUnknownFact
 	}
@@ -123,7 +124,7 @@ func lacksFact(r *acmv1.Reason) bool {
 	return acmrequest.ReasonOf(r).Kind == v1alpha1.KindUnknownFact || strings.HasPrefix(code, "facts.") || code == "requires.missing"
 }
 
-func heldFor(verdict acmrequest.Verdict, code, message string) *v1alpha1.ObservedStep {
+func newHeldStep(verdict acmrequest.Verdict, code, message string) *v1alpha1.ObservedStep {
 	reason := v1alpha1.Reason{Code: acmv1.CutText(code, acmv1.MaxCode), Message: acmv1.CutText(message, acmv1.MaxReasonMessage)}
 	return &v1alpha1.ObservedStep{Verdict: string(verdict), Reason: reason}
 }

@@ -123,7 +123,7 @@ const (
 // maxNote is what the events API accepts, in bytes.
 const maxNote = 1024
 
-// plain holds the type and the action of each event whose note the caller words.
+// plain has the event type and the action for each reason that Emit accepts. The caller of Emit writes the note.
 var plain = map[string]struct{ kind, action string }{
 	ReasonTemplateInvalid:          {corev1.EventTypeWarning, "Stage"},
 	ReasonSpecInvalid:              {corev1.EventTypeWarning, "Stage"},

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// perSetBurst is how many normal events of one reason a set may cause in a row; after that one every perSetInterval.
+	// perSetBurst is how many normal events of one reason a set may limitKey in a row; after that one every perSetInterval.
 	perSetBurst    = 20
 	perSetInterval = 5 * time.Second
 	// globalBurst and globalQPS limit the normal events of all sets together.
@@ -26,7 +26,7 @@ const (
 // Sparing returns a Recorder that rate-limits the normal events of sets. Every pod of a large set causes the same events, and each is a
 // write that the API server has no time for just then. Warnings always pass. Safe for concurrent use.
 func Sparing(r Recorder, c clock.PassiveClock) Recorder {
-	return &sparing{Recorder: r, clock: c, full: map[cause]time.Time{}, all: rate.NewLimiter(globalQPS, globalBurst)}
+	return &sparing{Recorder: r, clock: c, refilledAt: map[limitKey]time.Time{}, all: rate.NewLimiter(globalQPS, globalBurst)}
 }
 
 type sparing struct {
@@ -35,12 +35,11 @@ type sparing struct {
 	all   *rate.Limiter
 
 	mu sync.Mutex
-	// full is when a cause has its whole burst again. Each event moves that time on.
-	full map[cause]time.Time
+	// refilledAt is when a key has its whole burst again. Each event that passes adds perSetInterval to that time.
+	refilledAt map[limitKey]time.Time
 }
 
-// cause is the key by which events are rate-limited.
-type cause struct{ namespace, set, reason string }
+type limitKey struct{ namespace, set, reason string }
 
 // Eventf passes the event on, unless it is a normal one beyond the rate limit.
 func (s *sparing) Eventf(regarding, related runtime.Object, kind, reason, action, note string, args ...any) {
@@ -56,17 +55,17 @@ func (s *sparing) exceedsRate(regarding runtime.Object, reason string) bool {
 	if err != nil || o.GetLabels()[v1alpha1.LabelSet] == "" {
 		return false
 	}
-	c := cause{o.GetNamespace(), o.GetLabels()[v1alpha1.LabelSet], reason}
+	key := limitKey{o.GetNamespace(), o.GetLabels()[v1alpha1.LabelSet], reason}
 	now := s.clock.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.full[c].Before(now) {
-		maps.DeleteFunc(s.full, func(_ cause, at time.Time) bool { return at.Before(now) })
-		s.full[c] = now
+	if s.refilledAt[key].Before(now) {
+		maps.DeleteFunc(s.refilledAt, func(_ limitKey, at time.Time) bool { return at.Before(now) })
+		s.refilledAt[key] = now
 	}
-	if s.full[c].Sub(now) >= perSetBurst*perSetInterval || !s.all.AllowN(now, 1) {
+	if s.refilledAt[key].Sub(now) >= perSetBurst*perSetInterval || !s.all.AllowN(now, 1) {
 		return true
 	}
-	s.full[c] = s.full[c].Add(perSetInterval)
+	s.refilledAt[key] = s.refilledAt[key].Add(perSetInterval)
 	return false
 }

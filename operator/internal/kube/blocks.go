@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// BlockOf names the block of an object as its PodIndex is named. Objects of a set that name no index share a block below 0.
+// BlockOf returns the name of the PodIndex of the object's block. A set's objects without an index or block label share the block -1.
 func BlockOf(o client.Object) string {
 	labels := o.GetLabels()
 	block := int32(-1)
@@ -44,7 +44,7 @@ type Blocks[T any] struct {
 	// basis is what all summaries depend on besides their blocks.
 	basis string
 	idle  map[string]T
-	// changes are counted for every block that has had an object.
+	// changes counts the changes of every block that has had an object. newestPod is the highest resourceVersion of a reported Pod.
 	changes   map[string]uint64
 	newestPod uint64
 }
@@ -104,43 +104,43 @@ func (b *Blocks[T]) wakeLocked(name string) {
 func (b *Blocks[T]) Select(basis string) Selection[T] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	l := Selection[T]{NewestPod: b.newestPod, basis: basis, changes: maps.Clone(b.changes)}
+	selection := Selection[T]{NewestPod: b.newestPod, basis: basis, changes: maps.Clone(b.changes)}
 	if basis != b.basis || len(b.idle) == 0 {
-		return l
+		return selection
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.changes)) {
 		if summary, idle := b.idle[name]; idle {
-			l.Idle = append(l.Idle, summary)
+			selection.Idle = append(selection.Idle, summary)
 		} else {
-			l.awake = append(l.awake, name)
+			selection.awake = append(selection.awake, name)
 		}
 	}
-	return l
+	return selection
 }
 
 // Keep marks as idle those of the given blocks that have not changed since Select, and wakes all others. A controller's workers start
 // after its watches have reported every object, so no block is unknown by then.
-func (b *Blocks[T]) Keep(l Selection[T], idle map[string]T) {
+func (b *Blocks[T]) Keep(selection Selection[T], idle map[string]T) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.basis = l.basis
+	b.basis = selection.basis
 	b.idle = maps.Clone(idle)
 	maps.DeleteFunc(b.idle, func(name string, _ T) bool {
-		return l.changes[name] == 0 || l.changes[name] != b.changes[name]
+		return selection.changes[name] == 0 || selection.changes[name] != b.changes[name]
 	})
 }
 
 // Reads reports whether the reconcile reads the object's block.
-func (l Selection[T]) Reads(o client.Object) bool {
-	return len(l.Idle) == 0 || slices.Contains(l.awake, BlockOf(o))
+func (s Selection[T]) Reads(o client.Object) bool {
+	return len(s.Idle) == 0 || slices.Contains(s.awake, BlockOf(o))
 }
 
 // Within returns a reader whose lists leave out the idle blocks. It is only for the kinds that belong to a block.
-func (l Selection[T]) Within(r client.Reader) client.Reader {
-	if len(l.Idle) == 0 {
+func (s Selection[T]) Within(r client.Reader) client.Reader {
+	if len(s.Idle) == 0 {
 		return r
 	}
-	return awakeBlocksReader{r, l.awake}
+	return awakeBlocksReader{r, s.awake}
 }
 
 type awakeBlocksReader struct {

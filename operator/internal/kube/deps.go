@@ -22,7 +22,7 @@ type Deps struct {
 	// Writer writes. Its reads are not used.
 	Writer client.Client
 	Clock  clock.PassiveClock
-	// Session is the leadership term; Approvals its register.
+	// Session is the leadership term, and Approvals stores the approvals of that term.
 	Session   *session.Session
 	Approvals *session.Approvals
 	Events    event.Recorder

@@ -37,13 +37,16 @@ func RefusedByPDB(err error) bool {
 	return apierrors.IsInternalError(err) && strings.Contains(err.Error(), "more than one PodDisruptionBudget")
 }
 
-// byAdmission has the texts of the API server's plugins for webhooks and policies. A webhook chooses its own code, even 404 or 500.
-var byAdmission = regexp.MustCompile(`admission webhook "[^"]*" denied the request|failed calling webhook "|ValidatingAdmissionPolicy '`)
+// admissionErrorText matches the errors of the API server's plugins for webhooks and policies. A webhook chooses its own code, even 404 or 500.
+var admissionErrorText = regexp.MustCompile(`admission webhook "[^"]*" denied the request|failed calling webhook "|ValidatingAdmissionPolicy '`)
 
 // RefusedByAdmission reports whether a request ended in admission, and so has changed nothing.
-func RefusedByAdmission(err error) bool { return err != nil && byAdmission.MatchString(err.Error()) }
+func RefusedByAdmission(err error) bool {
+	return err != nil && admissionErrorText.MatchString(err.Error())
+}
 
-// MayNotEvict reports whether the operator runs under the role of an earlier release. The text is that of the API server's authorizer.
+// MayNotEvict reports whether RBAC has refused an eviction, as it does under the role of an earlier release.
+// The text is that of the API server's authorizer.
 func MayNotEvict(err error) bool {
 	return apierrors.IsForbidden(err) && !RefusedByAdmission(err) && strings.Contains(err.Error(), `cannot create resource "pods/eviction"`)
 }

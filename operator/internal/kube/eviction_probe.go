@@ -14,7 +14,7 @@ import (
 )
 
 // EvictionProblem returns why evictions of a guarded set's pods would not wait for its policy; empty if they would. It makes a dry
-// run that the eviction webhook marks, and that config/guards/evictions.yaml refuses. Without a name, it asks for a StatefulSet
+// run that the eviction webhook marks, and that config/guards/evictions.yaml refuses. set is empty for a StatefulSet
 // that is about to be labeled.
 func EvictionProblem(ctx context.Context, c client.Writer, namespace, set string, hold v1alpha1.Hold) (string, error) {
 	err := c.Create(ctx, &v1alpha1.Revision{

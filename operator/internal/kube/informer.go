@@ -13,7 +13,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// NewInformer is client-go's, and logs each stored set that a list has left out. A watch that meets such a set ends, and a list follows.
+// NewInformer returns client-go's informer, which also logs each stored LiStatefulSet that a list cannot decode and leaves out.
+// A watch that receives such a set ends, and a list follows.
 func NewInformer(source cache.ListerWatcher, example runtime.Object, resync time.Duration, indexers cache.Indexers) cache.SharedIndexInformer {
 	from := cache.ToListerWatcherWithContext(source)
 	return cache.NewSharedIndexInformer(&cache.ListWatch{

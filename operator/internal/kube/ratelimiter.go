@@ -49,7 +49,7 @@ func Sooner(a, b time.Duration) time.Duration {
 }
 
 // Wait returns how long to wait for the key's next turn; 0 when it is now. An object with a long list of entries has its turn less
-// often.
+// often. For such an object, the first call also starts the interval.
 func (p *RateLimiter) Wait(key types.NamespacedName, entries int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,7 +58,7 @@ func (p *RateLimiter) Wait(key types.NamespacedName, entries int) time.Duration 
 	switch {
 	case !known && interval == p.interval:
 		return 0
-	case !known: // the first state of a long list is over in a moment
+	case !known: // a long list changes again at once, so its first write waits too
 		p.last[key] = p.clock.Now()
 		return interval
 	case p.all.TokensAt(p.clock.Now()) < 1 && p.clock.Since(last) < crowdedInterval:

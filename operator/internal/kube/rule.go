@@ -49,8 +49,8 @@ func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (hold v1alp
 	return hold, rule.Old, nil
 }
 
-// probeRule shows the admission policy an object with a Pod's labels or owner. It is a Revision, since a cluster's own rules for Pods
-// might refuse a Pod first.
+// probeRule creates an object with a Pod's labels or owner in a dry run, and reads the Rule from the refusal. It returns nil if the
+// object is accepted. The object is a Revision, since a cluster's own rules for Pods might refuse a Pod first.
 func probeRule(ctx context.Context, c client.Writer, like metav1.ObjectMeta) (*Rule, error) {
 	like.Name = "assent-guard-probe"
 	err := c.Create(ctx, &v1alpha1.Revision{ObjectMeta: like, Spec: v1alpha1.RevisionSpec{Template: runtime.RawExtension{Raw: []byte("{}")}}}, client.DryRunAll)

@@ -43,8 +43,8 @@ type Suspension struct {
 	Read func(context.Context) (SuspensionState, error)
 
 	state atomic.Pointer[SuspensionState]
-	// lastRead and failing belong to Poll.
-	lastRead, failing bool
+	// wasSuspended is the result of the last successful read, and failing is true if the last read failed. Only Poll uses them.
+	wasSuspended, failing bool
 }
 
 // State returns the state of the last poll, except that a suspension lasts one poll longer. By then the API server holds pods again, so the
@@ -81,8 +81,8 @@ func (s *Suspension) Poll(ctx context.Context) {
 		return
 	}
 	next := read
-	next.Suspended = read.Suspended || s.lastRead
-	s.lastRead = read.Suspended
+	next.Suspended = read.Suspended || s.wasSuspended
+	s.wasSuspended = read.Suspended
 	if next.Suspended != s.Active() {
 		log.FromContext(ctx).Info("the suspension has changed", "suspended", next.Suspended)
 	}
@@ -128,9 +128,9 @@ func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, erro
 		return SuspensionState{}, err
 	}
 	if len(bindings) == 0 { // the admission policies may also be missing, or of an earlier release
-		staying := &admissionregistrationv1.ValidatingAdmissionPolicyBindingList{}
-		err := r.List(ctx, staying, client.HasLabels{v1alpha1.LabelProbe})
-		return SuspensionState{Suspended: len(staying.Items) > 0}, err
+		probeBindings := &admissionregistrationv1.ValidatingAdmissionPolicyBindingList{}
+		err := r.List(ctx, probeBindings, client.HasLabels{v1alpha1.LabelProbe})
+		return SuspensionState{Suspended: len(probeBindings.Items) > 0}, err
 	}
 	var state SuspensionState
 	var versions []string

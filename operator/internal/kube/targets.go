@@ -89,7 +89,7 @@ func (t *Targets) Selected(ctx context.Context, namespace string) (selected []cl
 }
 
 // Find reads a workload through the reader, and resolves its policy. The set of that name may be nil. elsewhere is true if the reader
-// has none, but there may be a targeted StatefulSet.
+// has no such workload, but a Policy selects a StatefulSet of that name, or the set is a targeted one. Only a live read finds it then.
 func (t *Targets) Find(
 	ctx context.Context, r client.Reader, key types.NamespacedName, set *v1alpha1.LiStatefulSet, kinds ...schema.GroupVersionKind,
 ) (w *guard.Workload, elsewhere bool, err error) {

@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// Watched returns the resources in the View. What depends on the account's rights is cached beside them.
+// Watched returns the resources that the View indexes. Resources that the operator may lack the right to watch are cached beside them.
 func Watched() []client.Object {
 	return []client.Object{
 		&v1alpha1.LiStatefulSet{}, &v1alpha1.Revision{}, &v1alpha1.PodIndex{}, &v1alpha1.Operation{}, &v1alpha1.StatefulPod{},
@@ -100,6 +100,7 @@ func (v *View) List(ctx context.Context, list client.ObjectList, options ...clie
 	if len(names) == 0 && o.LabelSelector != nil && o.FieldSelector == nil {
 		names = groupsByLabels(o.LabelSelector.RequiresExactMatch)
 		terms, _ := o.LabelSelector.Requirements()
+		// A group's name has one slash for each label that it stands for.
 		if len(names) > 0 && len(terms) == strings.Count(names[0], "/") {
 			o.LabelSelector = nil // the group covers every term of the selector
 		}

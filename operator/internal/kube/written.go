@@ -37,7 +37,8 @@ func NewWritten[T client.Object](c clock.PassiveClock) *Written[T] {
 	return &Written[T]{clock: c, objects: map[types.NamespacedName]written[T]{}}
 }
 
-// Note remembers the answer of a write or of a live read, unless the object is gone since. It must not be changed afterwards.
+// Note remembers the answer of a write or of a live read, unless a newer version or the object's deletion is remembered. The caller
+// must not change the object afterwards.
 func (w *Written[T]) Note(o T) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

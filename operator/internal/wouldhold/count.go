@@ -61,7 +61,7 @@ func replacesOutcome(next, stored v1alpha1.StepOutcome, refusedByPDB bool) bool 
 		return false
 	case stored == v1alpha1.StepNotJudged:
 		return true
-	case next == v1alpha1.StepNotJudged: // it matters only for the try with which the pod goes
+	case next == v1alpha1.StepNotJudged: // a missing verdict counts only for the try that evicts or deletes the pod
 		return !refusedByPDB
 	}
 	return slices.Index(byWeight, next) > slices.Index(byWeight, stored)
@@ -91,7 +91,7 @@ func rememberStep(counted []v1alpha1.CountedStep, step v1alpha1.CountedStep) []v
 	return append(counted, step)
 }
 
-// addToLast counts a step that would have been held by its verdict, and lists it.
+// addToLast adds a step that would have been held to Denied or Deferred, and puts it first in Last. It skips a step that is in Last already.
 func addToLast(sum *v1alpha1.WouldHold, s v1alpha1.ObservedStep) {
 	listed := slices.ContainsFunc(sum.Last, func(o v1alpha1.ObservedStep) bool {
 		return o.Pod == s.Pod && o.PodUID == s.PodUID && o.Type == s.Type

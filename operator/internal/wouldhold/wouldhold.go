@@ -41,12 +41,12 @@ func (r Recorder) Record(ctx context.Context, key client.ObjectKey, steps ...Ste
 	var counted []Step
 	isRetryable := func(err error) bool { return ctx.Err() == nil && !apierrors.IsNotFound(err) }
 	err := retry.OnError(retries, isRetryable, func() error {
-		now := &v1alpha1.LiStatefulSet{}
-		if err := r.Live.Get(ctx, key, now); err != nil {
+		latest := &v1alpha1.LiStatefulSet{}
+		if err := r.Live.Get(ctx, key, latest); err != nil {
 			return err
 		}
-		set = now
-		counted = countSteps(&now.Status, steps)
+		set = latest
+		counted = countSteps(&latest.Status, steps)
 		if len(counted) == 0 {
 			return nil
 		}

@@ -129,14 +129,14 @@ const (
 func membersOf(response *acmv1.GetApplicationResponse) map[string]Member {
 	members := map[string]Member{}
 	facts := response.GetFacts().GetFields() // as docs/reference/facts.md has them
-	roles := facts["members"].GetStructValue().GetFields()
+	factsByMember := facts["members"].GetStructValue().GetFields()
 	leader := facts["election"].GetStructValue().GetFields()["leader"].GetStringValue()
 	someHealthy := false // if not, silence is more likely the network's or the login's fault
-	for _, m := range roles {
+	for _, m := range factsByMember {
 		someHealthy = someHealthy || m.GetStructValue().GetFields()["healthy"].GetBoolValue()
 	}
 	for name, pod := range facts["pods"].GetStructValue().GetFields() {
-		memberFacts := roles[name].GetStructValue().GetFields()
+		memberFacts := factsByMember[name].GetStructValue().GetFields()
 		m := Member{Role: memberFacts["role"].GetStringValue(), Zone: pod.GetStructValue().GetFields()["zone"].GetStringValue()}
 		healthy, known := memberFacts["healthy"]
 		switch {

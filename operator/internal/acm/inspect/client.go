@@ -30,7 +30,7 @@ import (
 // ErrUnknown says that the ACM answered, and keeps nothing about the application or the pod.
 var ErrUnknown = errors.New("the ACM has no record of it")
 
-// ErrTooLarge is about one answer. The next one may fit.
+// ErrTooLarge says that one answer exceeds the operator's size limit. A later answer may fit.
 var ErrTooLarge = errors.New("the ACM's answer is too large to pass through the operator")
 
 // noForwardError says that no port-forward leads this user to the set's ACM.
@@ -139,26 +139,26 @@ func (c *Client) clusterOf(ctx context.Context, a *acmv1.Application) (string, e
 		}
 		c.known = known
 	}
-	var same, all []string
+	var candidates, all []string
 	for _, s := range c.known.GetApplications() {
 		known := s.GetApplication()
 		all = append(all, known.GetCluster())
 		if known.GetNamespace() == a.GetNamespace() && known.GetName() == a.GetName() {
-			same = append(same, known.GetCluster())
+			candidates = append(candidates, known.GetCluster())
 		}
 	}
-	if len(same) == 0 {
-		same = all
+	if len(candidates) == 0 { // the application is new to the ACM
+		candidates = all
 	}
-	slices.Sort(same)
-	same = slices.Compact(same)
-	switch len(same) {
+	slices.Sort(candidates)
+	candidates = slices.Compact(candidates)
+	switch len(candidates) {
 	case 0:
 		return "default", nil
 	case 1:
-		return same[0], nil
+		return candidates[0], nil
 	}
-	return "", fmt.Errorf("the ACM knows the clusters %s; name yours with --acm-cluster", strings.Join(same, ", "))
+	return "", fmt.Errorf("the ACM knows the clusters %s; name yours with --acm-cluster", strings.Join(candidates, ", "))
 }
 
 // explainError returns the error of a call with advice for the user, or nil for nil.

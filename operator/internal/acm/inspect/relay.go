@@ -39,7 +39,7 @@ func (r Relay) Answer(ctx context.Context, set *v1alpha1.LiStatefulSet, spec v1a
 	if conn == nil {
 		return failureStatus(v1alpha1.InspectionFailed, "the operator has no --acm named %q", set.ACMName())
 	}
-	// The call is canceled and has no deadline, so no balancer can take one team's slow request for a late replica.
+	// The timeout cancels the call, and sets no deadline on it. Otherwise a balancer could take one team's slow request for a slow replica.
 	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	ctx, stop := context.WithTimeout(ctx, relayTimeout)

@@ -32,7 +32,7 @@ type builder struct {
 	clock clock.Clock
 }
 
-// Build starts gRPC's resolver, and what replaces it.
+// Build starts gRPC's resolver, and the goroutine that replaces it after a failure.
 func (b builder) Build(target resolver.Target, conn resolver.ClientConn, o resolver.BuildOptions) (resolver.Resolver, error) {
 	r := &restartingResolver{ClientConn: conn, failed: make(chan struct{}, 1), again: make(chan struct{}, 1), closed: make(chan struct{})}
 	build := func() (resolver.Resolver, error) { return b.Builder.Build(target, r, o) }

@@ -22,7 +22,8 @@ type advice struct {
 	followsFromDownPod bool
 	// blocksNoStep is true for a problem that needs attention, but makes no step wait.
 	blocksNoStep bool
-	ofPolicy     bool
+	// ofPolicy is true if a rule of the policy gave the reason.
+	ofPolicy bool
 	// verdictsMeaningless is true if no verdict means anything while the cause lasts.
 	verdictsMeaningless bool
 	// repairOnly is true if going ahead without the policy would not help, or is for the owner of the nodes to decide.
@@ -203,7 +204,7 @@ var healthRisks = map[string]string{
 // orderingCodes are the library's codes that only decide the order of pods.
 var orderingCodes = map[string]bool{"leader.last": true, "primary.last": true, "shards.leader_last": true}
 
-// OnlyOrders reports whether a reason merely lets other pods go first.
+// OnlyOrders reports whether a reason merely lets other pods go first, or waits for a new leader to settle.
 func OnlyOrders(r v1alpha1.Reason) bool {
 	return orderingCodes[r.Code] || r.Code == "leader.settling" || acmrequest.SystemCode(r) == acmrequest.CodePreparing
 }
@@ -211,6 +212,7 @@ func OnlyOrders(r v1alpha1.Reason) bool {
 // catchUpCodes are the codes that every healthy rollout has for a while.
 var catchUpCodes = map[string]bool{"caught_up.lagging": true, "caught_up.catching_up": true}
 
+// riskOf returns what skipping the code's check may cost, or "" if healthRisks lacks the check.
 func riskOf(code string) string {
 	return healthRisks[checkOf(code)]
 }

@@ -56,14 +56,14 @@ type Cause struct {
 type rank int
 
 const (
-	rankBlind rank = iota // the ACM sees no member, so no verdict means anything
-	rankPerson
+	rankNoVerdict rank = iota // the ACM sees no member, or the operator is down, so no verdict means anything
+	rankNeedsPerson
 	rankStuck
 	rankDown
 	rankWaits
-	rankAside
+	rankBlocksNoStep
 	rankUnderWay
-	rankInLine
+	rankQueued
 	rankNone
 )
 
@@ -73,11 +73,11 @@ func (c Cause) severityRank() rank {
 	case c.Subject == "":
 		return rankNone
 	case c.Code == reasonNotVisible, a.verdictsMeaningless:
-		return rankBlind
+		return rankNoVerdict
 	case a.blocksNoStep:
-		return rankAside
+		return rankBlocksNoStep
 	case a.needsPerson:
-		return rankPerson
+		return rankNeedsPerson
 	case a.oftenStuck:
 		return rankStuck
 	case a.underWay:
@@ -85,7 +85,7 @@ func (c Cause) severityRank() rank {
 	case a.podDown:
 		return rankDown
 	case a.queued:
-		return rankInLine
+		return rankQueued
 	}
 	return rankWaits
 }
@@ -133,7 +133,7 @@ func (c Cause) Ways() []Way {
 	if c.waitsBehindHighestPod() {
 		all = slices.Insert(all, 0, allowAnyUpdateOrder(c.at))
 	}
-	if !c.advice.underWay { // a step that only awaits its turn needs no way out
+	if !c.advice.underWay { // a step that waits only for an approved step needs no way out
 		all = append(all, c.waysOfHeldStep(all)...)
 	}
 	slices.SortStableFunc(all, func(a, b Way) int { return cmp.Compare(a.sortOrder(), b.sortOrder()) })

@@ -44,7 +44,8 @@ func (s situation) podFault(p *v1alpha1.StatefulPod, pod *corev1.Pod) Cause {
 	return s.newCause(CodeNotReady, message, p.Status.Since)
 }
 
-// faultOfNode returns a cause in the pod's last node, if the Pod is still there or its volumes are. Otherwise it returns the zero Cause.
+// faultOfNode returns the cause if the pod is down because its last node is lost, not Ready or closed. The Pod or its volumes must
+// still be on that node. Otherwise it returns the zero Cause.
 func (s situation) faultOfNode() Cause {
 	p := &s.down.Status
 	isOnNode := s.livePod != nil && s.livePod.Spec.NodeName == p.Node

@@ -28,8 +28,8 @@ type Finder struct {
 	// application, the most severe first.
 	faults    map[string]Cause
 	obstacles []Cause
-	// blind is set while the ACM sees none of the set's members.
-	blind Cause
+	// notVisible is set while the ACM sees none of the set's members.
+	notVisible Cause
 	// samples has one waiting step for each type of Operation and list of reasons.
 	samples []Step
 }
@@ -44,7 +44,7 @@ func New(in Input) *Finder {
 	f.addRebuildRollbacks()
 	for _, c := range f.conditionCauses() {
 		if c.Code == reasonNotVisible {
-			f.blind = c
+			f.notVisible = c
 		}
 	}
 	for _, c := range f.faults {
@@ -186,7 +186,7 @@ func obstaclesOf(sibling *Input) []Cause {
 	c.Subject = stored.Subject
 	c.advice.ways = nil
 	c.advice.details = nil
-	if len(stored.WaysOut) > 0 { // the further ones are about that set's own steps
+	if len(stored.WaysOut) > 0 { // the ways after the first are about that set's own steps
 		c.advice.ways = []way{func(situation) Way { return Way{WayOut: stored.WaysOut[0]} }}
 	}
 	return []Cause{c}
@@ -209,7 +209,7 @@ func (f *Finder) RootCause(pod string, step Step) Cause {
 		return f.faults[pod]
 	}
 	root := f.traceStep(step)
-	if root.severityRank() == rankInLine && root.Code != acmrequest.CodeNotAsked { // the steps ahead in the queue may be blocked
+	if root.severityRank() == rankQueued && root.Code != acmrequest.CodeNotAsked { // the steps ahead in the queue may be blocked
 		for _, other := range f.samples {
 			root = moreSevere(root, f.traceStep(other))
 		}
@@ -234,8 +234,8 @@ func (f *Finder) traceStep(step Step) Cause {
 		c := at.causeOfReason(r)
 		followsFromObstacle := c.advice.followsFromDownPod && at.applicationUnwell
 		// A reason that needs a person stays, unless the obstacle puts the verdict itself in doubt.
-		deniedForDownPod := r.Code == tooFewUp && obstacle.advice.podDown
-		replaceable := !c.advice.needsPerson || obstacle.severityRank() == rankBlind || deniedForDownPod
+		deniedForDownPod := r.Code == codeTooFewUp && obstacle.advice.podDown
+		replaceable := !c.advice.needsPerson || obstacle.severityRank() == rankNoVerdict || deniedForDownPod
 		if followsFromObstacle && replaceable {
 			c = obstacle
 		}
@@ -244,8 +244,8 @@ func (f *Finder) traceStep(step Step) Cause {
 	return root
 }
 
-// tooFewUp is the library's only denial that counts who is up. It is decided again every 30 seconds.
-const tooFewUp = "quorum.scale_in"
+// codeTooFewUp is the library's only denial that depends on how many members are up. It is decided again every 30 seconds.
+const codeTooFewUp = "quorum.scale_in"
 
 // Obstacles returns the causes of the application's pods that are down or in flight, the most severe first.
 func (f *Finder) Obstacles() []Cause { return f.obstacles }
@@ -253,8 +253,8 @@ func (f *Finder) Obstacles() []Cause { return f.obstacles }
 // obstacleFor returns the application's most severe obstacle, as seen from one pod, or the zero Cause. The pod's own fault counts
 // last, because its step may be the repair.
 func (f *Finder) obstacleFor(pod string) Cause {
-	if f.blind.Subject != "" {
-		return f.blind
+	if f.notVisible.Subject != "" {
+		return f.notVisible
 	}
 	if i := slices.IndexFunc(f.obstacles, func(c Cause) bool { return c.at.pod != pod }); i >= 0 {
 		return f.obstacles[i]

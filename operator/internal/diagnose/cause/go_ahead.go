@@ -15,9 +15,11 @@ import (
 
 // The commands of this file let a held step go on with the rights of the role edit, whatever its reason is.
 
+// unchecked is the risk of a step without an approval.
 const unchecked = "the application may stop or lose data"
 
-// goAhead returns the command that gives up the least and still completes the step. It returns none against the platform's floor.
+// goAhead returns the command that completes the step and turns off the least protection. It returns none for a rebuild, or if the
+// platform's floor holds the step.
 func goAhead(s situation) Way {
 	if s.step == nil || heldByFloor(s.step) {
 		return Way{}
@@ -98,7 +100,8 @@ func (in *Input) isUnavailable(pod string) bool {
 	return slices.ContainsFunc(in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && !p.Status.Available })
 }
 
-// riskOfDelete returns what the step's first reason of health or data warns of.
+// riskOfDelete returns the risk of deleting the pod: a loss of data if any reason is about that, else the risk of the first health check
+// that does more than count pods, else a general warning.
 func (s situation) riskOfDelete() string {
 	for _, r := range s.step.Reasons {
 		if acmrequest.ProtectsData(r) || r.Code == redisNotOnDisk {
@@ -125,7 +128,7 @@ func deletePod(s situation) Way {
 	return newWay(w.Does, confirm, s.rightTo("patch", "pods", s.pod)).followedBy(w)
 }
 
-// raiseCap returns the command that raises the cap to one pod more than the application has down.
+// raiseCap returns the command that sets the cap to one pod more than the application has down, and to at least 2.
 func raiseCap(s situation) Way {
 	pods := s.Set.Status.Replicas - s.Set.Status.AvailableReplicas
 	for i := range s.Siblings {
@@ -252,13 +255,13 @@ func (s situation) retainingPVCs(w Way) Way {
 
 // waitsForRepair reports whether the held step can only follow the repair of the pod that is down.
 func (c Cause) waitsForRepair() bool {
-	down := &c.at
+	fault := &c.at
 	held := c.blockedStep
-	if down.down == nil || held.op.Spec.Type == v1alpha1.Disrupt || held.pod == down.pod {
+	if fault.down == nil || held.op.Spec.Type == v1alpha1.Disrupt || held.pod == fault.pod {
 		return false
 	}
 	// The next pod would get the revision that has just failed. And under OrderedReady, Kubernetes stops at an unready pod.
-	failedItsUpdate := down.op != nil && down.op.Spec.Type == v1alpha1.Deployment && held.op.Spec.Type == v1alpha1.Deployment
+	failedItsUpdate := fault.op != nil && fault.op.Spec.Type == v1alpha1.Deployment && held.op.Spec.Type == v1alpha1.Deployment
 	ordered := held.isGuarded() && held.Set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
-	return failedItsUpdate || (ordered && down.Set == held.Set && !held.endsWithDelete())
+	return failedItsUpdate || (ordered && fault.Set == held.Set && !held.endsWithDelete())
 }

@@ -12,7 +12,7 @@ import (
 
 // Node is the state of a Node that matters for causes.
 type Node struct {
-	// Annotated: it is marked by the annotation. A mark may also be among the Taints.
+	// Dead is true if the Node is not Ready. Annotated is true if it has the maintenance annotation. A mark may also be among the Taints.
 	Dead, Cordoned, Annotated bool
 	// Lost: it is deleted, or declared out of service.
 	Lost bool

@@ -116,15 +116,15 @@ func consentOnRetiredNode(s situation) Way {
 // cancelRebuild returns the command that cancels the rebuild that the situation waits for. That may be in another set of the application.
 func cancelRebuild(s situation) Way {
 	pod := s.pod
-	isOfOther := acmrequest.SystemCode(s.stepReason) == acmrequest.CodeRebuildWaiting && s.stepReason.Subject != ""
-	if isOfOther {
+	waitsForRebuild := acmrequest.SystemCode(s.stepReason) == acmrequest.CodeRebuildWaiting && s.stepReason.Subject != ""
+	if waitsForRebuild {
 		pod = s.stepReason.Subject
 	}
 	r := statefulpod.ActiveRebuild(s.statefulPod(pod))
 	switch {
 	case r != nil && (r.Canceled || r.CaughtUp != ""):
 		return Way{}
-	case r == nil && !isOfOther && !s.isRebuild():
+	case r == nil && !waitsForRebuild && !s.isRebuild():
 		return Way{}
 	}
 	set := pod[:max(0, strings.LastIndex(pod, "-"))]

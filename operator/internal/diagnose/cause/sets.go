@@ -15,7 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// reasonNotVisible is that of the condition MembersVisible.
+// reasonNotVisible is the reason of the condition MembersVisible while the ACM cannot see members.
 const reasonNotVisible = "NotVisible"
 
 // OfSet returns the causes that no pod's step explains.
@@ -107,8 +107,11 @@ func OfOwnPod(shell Shell, pod *corev1.Pod, pdb string) Cause {
 	message := fmt.Sprintf("%s/%s is Assent's own pod, and PodDisruptionBudget %s keeps it while another replica is down. "+
 		"If the last node is drained often, install with config/components/last-node, or the Helm value lastNode", pod.Namespace, pod.Name, pdb)
 	c := situation{Input: &Input{Shell: shell}, node: pod.Spec.NodeName}.newCause(acmrequest.CodeCapFull, message, nil)
-	last := newWay("once the guarded pods have left, delete it", shell.Kubectl(pod.Namespace, "delete", "pod", pod.Name),
+	deleteLastReplica := newWay("once the guarded pods have left, delete it", shell.Kubectl(pod.Namespace, "delete", "pod", pod.Name),
 		Right{Namespace: pod.Namespace, Verb: "delete", Resource: "pods", Name: pod.Name}).withRisk("no guarded pod can be evicted until a replica runs again")
-	c.advice = advice{endsWhen: "the other replica is Ready on another node", oftenStuck: true, ways: []way{func(situation) Way { return last }}, details: []way{listNodes}}
+	c.advice = advice{
+		endsWhen: "the other replica is Ready on another node", oftenStuck: true, details: []way{listNodes},
+		ways: []way{func(situation) Way { return deleteLastReplica }},
+	}
 	return c
 }

@@ -22,6 +22,7 @@ type situation struct {
 	// down and livePod are set for a pod that is not available; livePod only if its Pod exists.
 	down    *v1alpha1.StatefulPod
 	livePod *corev1.Pod
+	// message is the Cause's message. buildWays sets it, since some ways depend on its text.
 	message string
 	// stepReason is the step's reason that the cause stands for, if any.
 	stepReason v1alpha1.Reason

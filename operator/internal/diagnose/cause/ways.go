@@ -150,13 +150,13 @@ func editPolicy(s situation) Way {
 
 // correctSecret offers to write the right password into the Secret. The password appears in no command's arguments.
 func correctSecret(s situation) Way {
-	from := s.Set.Status.Unseen
-	if from.RefusedSecret == "" {
+	unseen := s.Set.Status.Unseen
+	if unseen.RefusedSecret == "" {
 		return Way{}
 	}
-	command := `: "${PASSWORD:?}" && ` + s.Shell.Words("printf", `{"data":{"`+from.RefusedKey+`":"%s"}}`) + ` "$(printf %s "$PASSWORD" | base64 | tr -d '\n')" | ` +
-		s.kubectlCommand("patch", "secret", from.RefusedSecret, "--patch-file=/dev/stdin")
-	return newWay("give the Secret the password that the members have (set PASSWORD first)", command, s.rightTo("patch", "secrets", from.RefusedSecret))
+	command := `: "${PASSWORD:?}" && ` + s.Shell.Words("printf", `{"data":{"`+unseen.RefusedKey+`":"%s"}}`) + ` "$(printf %s "$PASSWORD" | base64 | tr -d '\n')" | ` +
+		s.kubectlCommand("patch", "secret", unseen.RefusedSecret, "--patch-file=/dev/stdin")
+	return newWay("give the Secret the password that the members have (set PASSWORD first)", command, s.rightTo("patch", "secrets", unseen.RefusedSecret))
 }
 
 // createPolicy offers a Policy for sets that name a bundle, and whose members need a port, login or CA that only the user knows.
@@ -194,7 +194,7 @@ func (s situation) freePolicyName(wanted string) string {
 	return name
 }
 
-// useEverywhere gives all sets of the application that policy.
+// useEverywhere returns the commands that make all sets of the application name the policy.
 func (s situation) useEverywhere(does, policy string) Way {
 	w := s.usePolicy(does, policy)
 	for i := range s.Siblings {

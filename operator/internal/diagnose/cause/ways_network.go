@@ -33,8 +33,8 @@ const (
 	linkerdInboundPort = 4143
 )
 
-// admitACM creates a NetworkPolicy for the sets that another one closes to the ACM. A pod that no NetworkPolicy selects admits everybody,
-// and would admit only the ACM afterwards. So a set with such a pod is left out.
+// admitACM offers a NetworkPolicy for the sets that existing NetworkPolicies close to the ACM. A pod that no NetworkPolicy selects
+// admits everybody, and would admit only the ACM afterwards. So a set with such a pod is left out.
 func admitACM(s situation) Way {
 	if s.Network == nil || !s.usesInstalledACM() || s.memberAnswered() {
 		return Way{}

@@ -143,7 +143,7 @@ func acceptDataLoss(s situation) Way {
 	return s.patchPolicy(does, `{"checks":`+checks+`}`).withRisk(s.riskForAll(risk))
 }
 
-// AcceptOutage returns the way out of a final reason that no step has met yet.
+// AcceptOutage returns the command that accepts the outage, for a final reason that holds no step yet.
 func (f *Finder) AcceptOutage(hold v1alpha1.Reason) Way {
 	return acceptOutage(situation{Input: f.in, stepReason: hold})
 }

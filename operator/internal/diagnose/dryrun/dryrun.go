@@ -88,7 +88,7 @@ func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
 	return withAllScaleIns(steps, edited, ownedBy(in.Indexes, edited), pods), nil
 }
 
-// withAllScaleIns adds the removals that follow the first: the planner opens one at a time.
+// withAllScaleIns appends a step for each further pod that the edit removes. The planner creates only one scale-in at a time.
 func withAllScaleIns(steps []Step, set *v1alpha1.LiStatefulSet, blocks []v1alpha1.PodIndex, pods []v1alpha1.StatefulPod) []Step {
 	first := slices.IndexFunc(steps, func(s Step) bool { return s.Type == v1alpha1.ScaleIn })
 	if first < 0 {

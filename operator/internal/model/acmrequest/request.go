@@ -38,7 +38,7 @@ type Answer struct {
 	// Session and Number are those of the request.
 	Session string
 	Number  uint64
-	// ArrivedAt is when the call ended; zero for when the answer is taken.
+	// ArrivedAt is when the call ended. If it is zero, the time at which the answer is read counts.
 	ArrivedAt time.Time
 	// Failure is the reason code when there was no answer that can be used: acm.unavailable, acm.timeout,
 	// acm.malformed, acm.refused. Decisions are empty then.

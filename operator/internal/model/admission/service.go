@@ -15,19 +15,19 @@ func (r *review) checkClientService() {
 	if s == nil || r.main == nil || reflect.DeepEqual(s, r.Old.Spec.ClientService) {
 		return
 	}
-	open := map[string]bool{}
+	portNames := map[string]bool{}
 	count := 0
 	for i := range r.main.Spec.Containers {
 		for _, p := range r.main.Spec.Containers[i].Ports {
 			count++
-			open[p.Name] = true
+			portNames[p.Name] = true
 		}
 	}
 	if len(s.Ports) == 0 && count == 0 {
 		r.addProblem("spec.clientService.ports: no container of spec.template names a port, so write those that clients use")
 	}
 	for i := range s.Ports {
-		if t := s.Ports[i].TargetPort; t != nil && t.Type == intstr.String && !open[t.StrVal] {
+		if t := s.Ports[i].TargetPort; t != nil && t.Type == intstr.String && !portNames[t.StrVal] {
 			r.addProblem("spec.clientService.ports[%d].targetPort: no container of spec.template has a port named %q; write a port's name or its number",
 				s.Ports[i].Port, t.StrVal)
 		}

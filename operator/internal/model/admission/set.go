@@ -118,8 +118,8 @@ func (r *review) checkBreakGlass() {
 		if err := override.CheckForcedOperation(o, r.Operations); err != nil {
 			r.addProblem("%s", err)
 		}
-		if idle := override.DescribeUnusedChecks(o, r.Operations); idle != "" {
-			r.addWarning("%s: checks: %s", name, idle)
+		if unused := override.DescribeUnusedChecks(o, r.Operations); unused != "" {
+			r.addWarning("%s: checks: %s", name, unused)
 		}
 	}
 }

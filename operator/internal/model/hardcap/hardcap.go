@@ -13,7 +13,7 @@ import (
 )
 
 // MaxUnavailable returns how many pods of the set may be down at once. A percentage refers to the wanted indices that have been
-// available once, or to all wanted ones if none has. A share of pods that do not exist yet could otherwise be all pods that serve.
+// available once, or to all wanted ones if none has. If it counted pods that do not exist yet, it could cover all pods that serve.
 // idlePods is the number of available pods in the blocks that wanted leaves out. For served see EverAvailable.
 func MaxUnavailable(set *v1alpha1.LiStatefulSet, wanted []int32, idlePods int, served func(index int32) bool) int32 {
 	if set.Spec.MaxUnavailable == nil {
@@ -36,23 +36,27 @@ func Of(maxUnavailable *intstr.IntOrString, pods int) int32 {
 }
 
 // Application gathers the cap of an application from its sets.
-type Application struct{ named, largest int32 }
+type Application struct {
+	// smallestExplicit is the smallest spec.applicationMaxUnavailable, or 0 if no set has one.
+	smallestExplicit int32
+	largestOwn       int32
+}
 
 // With returns the application with one more set. own is that set's own cap.
 func (a Application) With(set *v1alpha1.LiStatefulSet, own int32) Application {
-	if m := set.Spec.ApplicationMaxUnavailable; m != nil && (a.named == 0 || *m < a.named) {
-		a.named = *m
+	if m := set.Spec.ApplicationMaxUnavailable; m != nil && (a.smallestExplicit == 0 || *m < a.smallestExplicit) {
+		a.smallestExplicit = *m
 	}
-	a.largest = max(a.largest, own)
+	a.largestOwn = max(a.largestOwn, own)
 	return a
 }
 
 // MaxUnavailable returns the smallest spec.applicationMaxUnavailable of the sets, or else the largest of their own caps.
 func (a Application) MaxUnavailable() int32 {
-	if a.named > 0 {
-		return a.named
+	if a.smallestExplicit > 0 {
+		return a.smallestExplicit
 	}
-	return max(1, a.largest)
+	return max(1, a.largestOwn)
 }
 
 // Served reports whether the StatefulPod's index counts as having been available. A guarded one always does: it exists only for a Pod that was seen.

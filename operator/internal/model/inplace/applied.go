@@ -52,9 +52,9 @@ func (f *Former) pendingImageChange(pod *corev1.Pod, changed, now time.Time) (wh
 	case f.startedBetween(s, container.Image) != "":
 		return fmt.Sprintf("container %s has image %s, and has not been restarted with image %s", f.Name, s.Image, container.Image), 0
 	}
-	old := s.Image != container.Image && s.Image == f.Running.Image && s.ImageID == f.Running.ImageID
-	unclear := len(f.Between) > 0 && !showsImage(s, container.Image)
-	if s.State.Running != nil && (old || unclear) {
+	showsOldImage := s.Image != container.Image && s.Image == f.Running.Image && s.ImageID == f.Running.ImageID
+	mayRunIntermediate := len(f.Between) > 0 && !showsImage(s, container.Image)
+	if s.State.Running != nil && (showsOldImage || mayRunIntermediate) {
 		if wait := s.State.Running.StartedAt.Add(minRunning).Sub(now); wait > 0 {
 			return fmt.Sprintf("container %s still shows image %s", f.Name, s.Image), wait
 		}
@@ -98,11 +98,11 @@ func (r *Running) isSameContainer(s *corev1.ContainerStatus) bool {
 }
 
 // wasRestarted reports whether the container differs from the one that ran when the image was changed, as far as the runtime shows.
-func wasRestarted(before *Running, now *corev1.ContainerStatus, image string) bool {
+func wasRestarted(before *Running, current *corev1.ContainerStatus, image string) bool {
 	if before.ID != "" {
-		return now.ContainerID != "" && now.ContainerID != before.ID
+		return current.ContainerID != "" && current.ContainerID != before.ID
 	}
-	return now.ContainerID != "" || now.Image == "" || now.Image == image
+	return current.ContainerID != "" || current.Image == "" || current.Image == image
 }
 
 // showsImage reports whether the status names the image of a spec. Runtimes write out the default registry, namespace and tag.

@@ -76,20 +76,20 @@ func applyResize(pod *corev1.Pod, from, to, admitted *corev1.PodSpec) bool {
 	for _, name := range resizedContainers(from, to) {
 		old := containerOf(from, name)
 		wanted := containerOf(to, name)
-		now := containerOf(&pod.Spec, name)
-		made := containerOf(admitted, name)
-		if now == nil || made == nil {
+		onPod := containerOf(&pod.Spec, name)
+		asAdmitted := containerOf(admitted, name)
+		if onPod == nil || asAdmitted == nil {
 			continue
 		}
 		a := effectiveResources(&old.Resources)
 		b := effectiveResources(&wanted.Resources)
-		amounts := effectiveResources(&made.Resources)
+		amounts := effectiveResources(&asAdmitted.Resources)
 		for _, r := range resizable {
 			// Admission may derive the request from the limit or the reverse, so set both.
 			if !resourceDiffers(&a, &b, r) {
 				continue
 			}
-			assigned := assignAmount(&now.Resources, &amounts, r)
+			assigned := assignAmount(&onPod.Resources, &amounts, r)
 			changed = changed || assigned
 		}
 	}
@@ -137,7 +137,8 @@ func assignAmount(into, amounts *corev1.ResourceRequirements, r corev1.ResourceN
 		if *list == nil {
 			*list = corev1.ResourceList{}
 		}
-		(*list)[r], changed = amounts[r], true
+		(*list)[r] = amounts[r]
+		changed = true
 	}
 	set(&into.Requests, amounts.Requests)
 	set(&into.Limits, amounts.Limits)

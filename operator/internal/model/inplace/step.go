@@ -38,7 +38,7 @@ const (
 	Wait Kind = "wait"
 	// Refuse: the node cannot.
 	Refuse Kind = "refuse"
-	// Finish changes images, template labels and annotations, all in one.
+	// Finish changes images, template labels and annotations, all in one patch.
 	Finish Kind = "finish"
 )
 
@@ -69,16 +69,16 @@ func Next(c Change) (Step, error) {
 		return Step{Kind: Refuse, Why: fmt.Sprintf("admission has changed the image of container %s, and a dry run with the new image is not possible", name)}, nil
 	}
 	next := c.Pod.DeepCopy()
-	resized := applyResize(next, &from.Spec, &to.Spec, admitted)
+	needsResize := applyResize(next, &from.Spec, &to.Spec, admitted)
 	begun := Begun(c.Pod, c.Decision)
 	// Possible has seen only the templates. Admission may have added a resizePolicy, or derived a limit.
 	if why := restartsTwice(&c.Pod.Spec, &next.Spec, changedImages(&from.Spec, &to.Spec)); why != "" {
 		return Step{Kind: Refuse, Why: why}, nil
 	}
 	switch {
-	case resized && begun:
+	case needsResize && begun:
 		return Step{Kind: Resize, Pod: next}, nil
-	case resized:
+	case needsResize:
 		next = c.Pod.DeepCopy()
 		return Step{Kind: Note, Pod: next}, recordFor(c, &from.Spec, &to.Spec).writeTo(next)
 	case begun:
@@ -112,12 +112,12 @@ func Undo(pod *corev1.Pod, decision string) *corev1.Pod {
 	changed := false
 	for i := range r.Containers {
 		old := &r.Containers[i]
-		now := containerOf(&next.Spec, r.Containers[i].Name)
-		if old.Resources == nil || now == nil {
+		current := containerOf(&next.Spec, old.Name)
+		if old.Resources == nil || current == nil {
 			continue
 		}
-		for _, r := range resizable {
-			assigned := assignAmount(&now.Resources, old.Resources, r)
+		for _, resource := range resizable {
+			assigned := assignAmount(&current.Resources, old.Resources, resource)
 			changed = changed || assigned
 		}
 	}
@@ -143,9 +143,9 @@ func changedImages(from, to *corev1.PodSpec) []corev1.Container {
 // containerWithRewrittenImage returns the name of a container whose image is to change, and differs from its old template's; or "".
 func containerWithRewrittenImage(pod *corev1.Pod, from, to *corev1.PodSpec) string {
 	for _, container := range changedImages(from, to) {
-		now := containerOf(&pod.Spec, container.Name)
+		current := containerOf(&pod.Spec, container.Name)
 		old := containerOf(from, container.Name)
-		if now != nil && old != nil && now.Image != old.Image {
+		if current != nil && old != nil && current.Image != old.Image {
 			return container.Name
 		}
 	}
@@ -188,8 +188,8 @@ func recordFor(c Change, from, to *corev1.PodSpec) *Record {
 		f := former(name)
 		if old := last.entryOf(name); last.Decision == c.Decision && old != nil && old.Resources != nil {
 			f.Resources = old.Resources
-		} else if now := containerOf(&c.Pod.Spec, name); now != nil {
-			f.Resources = now.Resources.DeepCopy()
+		} else if current := containerOf(&c.Pod.Spec, name); current != nil {
+			f.Resources = current.Resources.DeepCopy()
 		}
 	}
 	return r

@@ -83,13 +83,13 @@ func nodeHasReportedResize(pod *corev1.Pod) bool {
 	}
 	r := recordOf(pod)
 	for i := range r.Containers {
-		now := containerOf(&pod.Spec, r.Containers[i].Name)
+		container := containerOf(&pod.Spec, r.Containers[i].Name)
 		status := statusOf(pod, r.Containers[i].Name)
-		if r.Containers[i].Resources == nil || now == nil || status == nil || status.Resources == nil {
+		if r.Containers[i].Resources == nil || container == nil || status == nil || status.Resources == nil {
 			continue
 		}
 		for _, name := range resizable {
-			if resourceDiffers(&now.Resources, status.Resources, name) {
+			if resourceDiffers(&container.Resources, status.Resources, name) {
 				return false
 			}
 		}

@@ -50,13 +50,13 @@ func DescribeUnusedChecks(o *v1alpha1.Override, operations []v1alpha1.Operation)
 		}
 	}
 	known := slices.Sorted(maps.Keys(codes))
-	idle := slices.DeleteFunc(slices.Clone(o.Checks), func(check string) bool {
+	unused := slices.DeleteFunc(slices.Clone(o.Checks), func(check string) bool {
 		return slices.ContainsFunc(known, func(code string) bool { return check == code || check == checkOfCode(code) })
 	})
-	if len(known) == 0 || len(idle) == 0 {
+	if len(known) == 0 || len(unused) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("no pod waits for %s now; they wait for %s", strings.Join(idle, ", "), strings.Join(known, ", "))
+	return fmt.Sprintf("no pod waits for %s now; they wait for %s", strings.Join(unused, ", "), strings.Join(known, ", "))
 }
 
 // checkOfCode returns a reason code's first segment, which names the check.

@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// State is what a rebuild means for the person who follows it.
+// State is the progress of a rebuild, as the plugin shows it.
 type State int
 
 // States of a rebuild.

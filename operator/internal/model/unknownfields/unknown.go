@@ -102,7 +102,7 @@ func copyUnknownFields(name string, written, known, made any) {
 		w, _ := written.([]any)
 		k, _ := known.([]any)
 		for i := range min(len(w), len(k)) {
-			at := 0
+			at := 0 // made is cut after each match, so 0 is the element at the same position
 			if !slices.Contains(editedInPlace, name) {
 				at = slices.IndexFunc(made, func(element any) bool { return reflect.DeepEqual(element, k[i]) })
 			}

@@ -21,8 +21,8 @@ func (guarded) Indices(set *v1alpha1.LiStatefulSet, _ int32) ([]int32, bool) {
 	return guard.Indices(set)
 }
 
-// Member returns an entry without a revision if the pod may stay as it is. A delete that was refused to the workload's
-// controller becomes a restart.
+// Member returns the index's entry, which has no revision if the pod may stay as it is. If the workload's controller has tried to
+// delete the pod and was refused, the entry requests a restart.
 func (k guarded) Member(set *v1alpha1.LiStatefulSet, m Member) v1alpha1.StagedIndex {
 	g := set.Spec.Guards
 	i := m.BySpec.Index
