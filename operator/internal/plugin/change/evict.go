@@ -38,6 +38,7 @@ func (s guardedSource) evictPods(ctx context.Context, pods []string) error {
 }
 
 // evictOne evicts a Pod, and retries after a 429 as kubectl drain does. The UID precondition keeps a retry from evicting the Pod's successor.
+// A 404 or a conflict counts as success: the Pod is gone, or its successor has failed that precondition.
 func (s guardedSource) evictOne(ctx context.Context, pod *corev1.Pod) error {
 	var last error
 	err := wait.PollUntilContextTimeout(ctx, time.Second, evictionTimeout, true, func(context.Context) (bool, error) {

@@ -17,7 +17,8 @@ import (
 )
 
 // FreeNode cordons a node and deletes Assent's pods on it. It bypasses policies, caps and PDBs, and needs neither operator nor ACM. It first
-// records who did this, on the Node and in each pod's namespace. The message says what was done, even if there is an error.
+// records who did this, on the Node and in each pod's namespace. If some deletes fail, it returns both the error and a message with the deleted pods.
+// If the pods cannot be listed, the message is empty although the node is cordoned.
 func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, error) {
 	if err := checkReason(reason); err != nil {
 		return "", err

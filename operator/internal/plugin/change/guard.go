@@ -55,19 +55,19 @@ func (e Editor) Guard(ctx context.Context, key client.ObjectKey, policy, applica
 		return "", err
 	}
 	patch := object{"metadata": object{"labels": labels}}
-	tried := o.DeepCopy()
-	if err := e.mergePatch(ctx, tried, patch, client.DryRunAll); err != nil {
+	labeled := o.DeepCopy()
+	if err := e.mergePatch(ctx, labeled, patch, client.DryRunAll); err != nil {
 		return "", err
 	}
-	w, err := guard.Read(tried)
+	w, err := guard.Read(labeled)
 	if err != nil {
 		return "", err
 	}
 	// Only the operator's webhook can ask the ACM whether the policy exists. It warns, and never refuses.
-	useless := slices.ContainsFunc(e.Warnings(), func(w string) bool {
+	hasNoEffect := slices.ContainsFunc(e.Warnings(), func(w string) bool {
 		return strings.Contains(w, "has no effect") || w == guard.NoRule
 	})
-	if why := w.Unfit(); why != "" || useless {
+	if why := w.Unfit(); why != "" || hasNoEffect {
 		return "", fmt.Errorf("%s is not labeled: %s", key.Name, cmp.Or(why, "the label would have no effect, as the warning says"))
 	}
 	see := e.Shell.Kubectl(key.Namespace, append([]string{"assent", "status", key.Name}, e.Shell.ACMFlags...)...)
@@ -104,7 +104,8 @@ func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, erro
 	}
 	for i := range policies {
 		p := &policies[i]
-		if p.Labels[v1alpha1.LabelTrial] != "" && o.GetLabels()[v1alpha1.LabelPolicy] == "" && policies[i:i+1].Select(o) {
+		createdByTrial := p.Labels[v1alpha1.LabelTrial] != ""
+		if createdByTrial && o.GetLabels()[v1alpha1.LabelPolicy] == "" && policies[i:i+1].Select(o) {
 			return "", fmt.Errorf("%s has no label to remove, since Policy %s selects it; to end the guard of its application: %s",
 				key.Name, p.Name, e.Shell.Kubectl(key.Namespace, "delete", "policies.assent.dev", p.Name))
 		}

@@ -32,7 +32,7 @@ const (
 	operatorTimeout = 30 * time.Second
 )
 
-// requestRetries outlast the operator's writes of the set's status.
+// requestRetries is the backoff after a conflict. It is long enough for a burst of the operator's writes to the set's status.
 var requestRetries = wait.Backoff{Steps: 20, Duration: 20 * time.Millisecond, Factor: 1.2, Jitter: 1}
 
 // Rebuilder gives members of a guarded StatefulSet empty volumes. It only writes requests, and the operator does the work.
@@ -52,11 +52,11 @@ type Rebuilder struct {
 // trackedRebuild is one rebuild that the command waits for.
 type trackedRebuild struct {
 	pod, id string
-	// request is nil if the operator has it already.
+	// request is the annotation to write. It is nil if the command only follows an earlier request.
 	request *rebuild.Request
 	// last is the progress at the last read.
 	last rebuild.Progress
-	// refusal is why the command has withdrawn the request.
+	// refusal is the reason for which the rebuild was refused. It is set once the command has withdrawn the request.
 	refusal string
 	// started is true once its PVCs may be deleted.
 	started bool
@@ -186,7 +186,8 @@ func (r Rebuilder) chooseRebuilds(ctx context.Context, set *snapshot.Set) (rebui
 	if r.Pod != "" && statefulPodOf(set, name) == nil {
 		return nil, fmt.Errorf("--pod: set %s has no pod %.80q; write a name such as %s", set.Name, r.Pod, v1alpha1.PodName(set.Name, set.FirstIndex(), 0))
 	}
-	// If one member has not rejoined, the next would not either, and its rebuild would start as soon as the first is back.
+	// Canceling a started rebuild also cancels the waiting rebuilds of the other pods. If one member has not rejoined, the next would
+	// not either, and its rebuild would start as soon as the first is back.
 	cancelsOthers := r.Cancel && hasStartedRebuild(statefulPodOf(set, name))
 	for i := range set.StatefulPods {
 		s := &set.StatefulPods[i]
@@ -195,7 +196,7 @@ func (r Rebuilder) chooseRebuilds(ctx context.Context, set *snapshot.Set) (rebui
 		switch {
 		case isOther && cancelsOthers:
 			f = r.cancelWaitingRebuild(set, s)
-		case isOther:
+		case isOther: // --pod names another pod
 		case r.Cancel:
 			f, err = r.chooseCancellation(set, s)
 		default:
@@ -301,7 +302,7 @@ func (r Rebuilder) chooseCancellation(set *snapshot.Set, s *v1alpha1.StatefulPod
 		return nil, fmt.Errorf("%s has caught up on its new volumes, and the old ones are released; the rebuild cannot be canceled", s.Name)
 	case id == "" && last == nil:
 		return nil, fmt.Errorf("%s has no rebuild to cancel", s.Name)
-	case id == "": // it was canceled before, and the command says how that ended
+	case id == "": // the last rebuild has ended, and the command only reports how
 		return &trackedRebuild{pod: s.Name, id: last.ID}, nil
 	}
 	r.printLine("%s: the cancellation is requested, which binds its old volumes again", s.Name)

@@ -43,7 +43,7 @@ func (r Rebuilder) followRebuilds(ctx context.Context, rebuilds []*trackedRebuil
 		}
 		return !slices.ContainsFunc(rebuilds, r.isAwaited), nil
 	})
-	open := firstUnfinished(rebuilds)
+	open := unfinishedToReport(rebuilds)
 	switch {
 	case err != nil && !wait.Interrupted(err):
 		failures = append(failures, err)
@@ -58,14 +58,15 @@ func (r Rebuilder) followRebuilds(ctx context.Context, rebuilds []*trackedRebuil
 	return errors.Join(failures...)
 }
 
-// firstUnfinished returns the rebuild to report when the command stops waiting, or nil. One that has started comes before those that wait.
-func firstUnfinished(rebuilds []*trackedRebuild) (first *trackedRebuild) {
+// unfinishedToReport returns the rebuild to report when the command stops waiting, or nil if all have ended. That is the last one that has
+// started, or else the first one that waits.
+func unfinishedToReport(rebuilds []*trackedRebuild) (chosen *trackedRebuild) {
 	for _, f := range rebuilds {
-		if !f.ended && (first == nil || f.started) {
-			first = f
+		if !f.ended && (chosen == nil || f.started) {
+			chosen = f
 		}
 	}
-	return first
+	return chosen
 }
 
 func notRebuiltError(f *trackedRebuild) error {

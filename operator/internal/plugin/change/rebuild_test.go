@@ -54,7 +54,7 @@ func TestCancelRebuild(t *testing.T) {
 }
 
 func TestWayBackOfAllNamesThePodThatIsDown(t *testing.T) {
-	open := firstUnfinished([]*trackedRebuild{{pod: "db-0"}, {pod: "db-1", ended: true}, {pod: "db-2", started: true}})
+	open := unfinishedToReport([]*trackedRebuild{{pod: "db-0"}, {pod: "db-1", ended: true}, {pod: "db-2", started: true}})
 	said := Rebuilder{Set: client.ObjectKey{Name: "db"}}.describeUnfinished(open)
 	require.Contains(t, said, "db-2 is not rebuilt yet")
 	require.Contains(t, said, "rebuild db --all --cancel")

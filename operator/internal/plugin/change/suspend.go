@@ -37,10 +37,10 @@ func (e Editor) Suspend(ctx context.Context) (string, error) {
 		return "", err
 	}
 	lines := []string{guard.SuspendedText + ". No policy protects their databases."}
-	own := 0
+	liStatefulSets := 0
 	for _, set := range sets {
 		if !set.StandsIn() {
-			own++
+			liStatefulSets++
 			continue
 		}
 		needs, errPods := e.releasePods(ctx, set)
@@ -49,8 +49,8 @@ func (e Editor) Suspend(ctx context.Context) (string, error) {
 			lines = append(lines, fmt.Sprintf("%s/%s: %s", set.Namespace, set.Name, line))
 		}
 	}
-	if own > 0 {
-		lines = append(lines, fmt.Sprintf("LiStatefulSets still need the operator and their policies. This cluster has %d.", own))
+	if liStatefulSets > 0 {
+		lines = append(lines, fmt.Sprintf("LiStatefulSets still need the operator and their policies. This cluster has %d.", liStatefulSets))
 	}
 	lines = append(lines, "Applying Assent's manifests ends the suspension, as in an upgrade or under GitOps. So does: "+e.Shell.Kubectl("", "assent", "resume"))
 	if err != nil {
@@ -83,10 +83,10 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 		return errors.New("the suspension is in Assent's manifests; set the Helm value suspended to false, or remove config/components/suspended from your overlay")
 	}
 	// The binding that the probe tests is patched last, so a successful probe covers all bindings.
-	for _, last := range []bool{false, true} {
+	for _, isProbedPass := range []bool{false, true} {
 		for i := range bindings {
 			b := &bindings[i]
-			if kube.AnswersSuspensionProbe(b) != last {
+			if kube.AnswersSuspensionProbe(b) != isProbedPass {
 				continue
 			}
 			if err := e.mergePatch(ctx, b, object{"spec": object{"validationActions": []any{action}}}); err != nil {
@@ -97,10 +97,10 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 	if e.DryRun {
 		return nil
 	}
-	wanted := action == admissionregistrationv1.Audit
+	wantSuspended := action == admissionregistrationv1.Audit
 	err = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, bindingsTimeout, true, func(ctx context.Context) (bool, error) {
 		suspended, err := kube.Probes(e.Client).Suspended(ctx, metav1.NamespaceDefault)
-		return suspended == wanted, err
+		return suspended == wantSuspended, err
 	})
 	if err != nil {
 		return fmt.Errorf("the bindings are patched, but the API server does not enforce the change yet; if a GitOps tool reverts it, make the change in Git: %w", err)

@@ -47,7 +47,7 @@ func (e Editor) EndTrial(ctx context.Context, read *v1alpha1.Policy) (whyItStays
 		return "somebody has edited it", nil
 	}
 	// If a set named a deleted Policy, its steps would wait for that Policy.
-	named, err := e.isNamed(ctx, read)
+	named, err := e.isNamedBySet(ctx, read)
 	if err != nil {
 		return "", err
 	}
@@ -60,8 +60,8 @@ func (e Editor) EndTrial(ctx context.Context, read *v1alpha1.Policy) (whyItStays
 	return "", client.IgnoreNotFound(err)
 }
 
-// isNamed reports whether a workload's label or a LiStatefulSet names the Policy.
-func (e Editor) isNamed(ctx context.Context, p *v1alpha1.Policy) (bool, error) {
+// isNamedBySet reports whether a workload's label or a LiStatefulSet names the Policy.
+func (e Editor) isNamedBySet(ctx context.Context, p *v1alpha1.Policy) (bool, error) {
 	labeled := &appsv1.StatefulSetList{}
 	sets := &v1alpha1.LiStatefulSetList{}
 	in := client.InNamespace(p.Namespace)
@@ -90,12 +90,12 @@ func (e Editor) writeUnlessEdited(ctx context.Context, read *v1alpha1.Policy, wr
 	})
 }
 
-// IsEnforced reports whether the operator holds the pods of the named sets.
+// IsEnforced reports whether the operator holds the pods of all the named sets. A set that does not exist counts as not held.
 func (e Editor) IsEnforced(ctx context.Context, namespace string, names []string) (bool, error) {
 	for _, name := range names {
 		set := &v1alpha1.LiStatefulSet{}
 		if err := e.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, set); err != nil {
-			return false, client.IgnoreNotFound(err) // the operator replaces the stand-in
+			return false, client.IgnoreNotFound(err) // a change of the mode replaces the stand-in, so it may be absent for a moment
 		}
 		_, holds := guard.FullyGuardedWorkload(set)
 		if set.StandsIn() && (guard.Observes(set) || !holds) {

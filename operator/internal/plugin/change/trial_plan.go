@@ -151,7 +151,7 @@ func selectingPolicy(a *scan.Application, taken map[string]bool) *v1alpha1.Polic
 		{Key: v1alpha1.LabelStatefulSet, Operator: metav1.LabelSelectorOpIn, Values: a.Names()},
 	}}
 	p.Spec.Holds = v1alpha1.Holds{v1alpha1.HeldDrains}
-	if a.Owner == "" { // as under the label, people may still delete a pod
+	if a.Owner == "" { // deletes are not held: as under the label, people may still delete a pod
 		p.Spec.Holds = append(p.Spec.Holds, v1alpha1.HeldRollouts, v1alpha1.HeldScaleIns)
 	}
 	return p
@@ -162,7 +162,7 @@ func selectingPolicy(a *scan.Application, taken map[string]bool) *v1alpha1.Polic
 func freePolicyName(namespace, wanted string, taken map[string]bool) string {
 	const maxLength = 63
 	stem := strings.ReplaceAll(strings.TrimSuffix(wanted, "-guard"), ".", "-")
-	if stem[0] < 'a' {
+	if stem[0] < 'a' { // it starts with a digit
 		stem = "db-" + stem
 	}
 	suffix := "-guard"

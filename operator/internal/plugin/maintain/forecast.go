@@ -102,7 +102,8 @@ func (u *Upgrade) printForecast(f forecast, t Times) error {
 	return nil
 }
 
-// freePlaces returns how many nodes the run can take at once, beside those that the pool lacks for other reasons.
+// freePlaces returns how many nodes the run can take at once, beside those that are unavailable for other reasons. It returns at least 1,
+// with a blocking finding if the run would have to wait for those nodes.
 func (s *survey) freePlaces(pool, pending []string, maxNodes int) (free int, findings []finding) {
 	lacking := slices.DeleteFunc(slices.Clone(pool), func(name string) bool { return isOpenOrReturns(s.byName[name]) })
 	free = min(maxNodes, turn.MaxLackingNodes(len(pool))) - len(lacking)
@@ -114,11 +115,11 @@ func (s *survey) freePlaces(pool, pending []string, maxNodes int) (free int, fin
 	return max(1, free), findings
 }
 
-// findingsOn returns what the drains of the nodes would meet, in that order. It changes where the survey's pods are.
-// settled is false if pods may be down for this upgrade.
-func (s *survey) findingsOn(nodes []string, settled bool) (findings []finding) {
+// findingsOn returns the obstacles and notes for draining the nodes in that order. It changes where the survey's pods are.
+// Unless noNodeIsOut is true, pods may be down for this upgrade, so it does not rely on what a PDB allows right now.
+func (s *survey) findingsOn(nodes []string, noNodeIsOut bool) (findings []finding) {
 	allowance := s.lastingAllowance
-	if settled {
+	if noNodeIsOut {
 		allowance = presentAllowance
 	}
 	for _, node := range nodes {

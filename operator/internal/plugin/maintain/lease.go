@@ -62,7 +62,7 @@ type lease struct {
 	content leaseContent
 }
 
-// acquireLease takes the selector's Lease. It fails if another run renews that, and waits for the expiry otherwise.
+// acquireLease creates or takes the selector's Lease. If the Lease has a holder, it waits for the expiry, and fails if the holder renews it.
 func (u *Upgrade) acquireLease(ctx context.Context, out *progress) (*lease, error) {
 	l := &lease{Upgrade: u, holder: newHolderIdentity(u.Clock.Now())}
 	key := u.leaseKey()

@@ -24,7 +24,8 @@ func holderHostname() string {
 	return strings.ReplaceAll(name, "_", "-")
 }
 
-// holderEnded reports whether the holder of a Lease was a process on this host that no longer exists.
+// holderEnded reports whether the holder of a Lease was a process on this host that no longer exists. It compares only the host's
+// name and the process ID, and takes this process's own ID for that of an earlier process.
 func holderEnded(holder string) bool {
 	parts := strings.Split(holder, "_")
 	if len(parts) != 3 || parts[0] != holderHostname() {

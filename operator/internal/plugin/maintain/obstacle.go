@@ -28,7 +28,7 @@ const surveyMaxAge = 5 * time.Second
 // Obstacles returns a sentence for each reason why the node must not be begun now: its drain would fail or never end, or its data would be lost.
 // Nodes that this upgrade has taken count as open, since they return. An obstacle may pass, so ask again later.
 func (u *Upgrade) Obstacles(ctx context.Context, node string) ([]string, error) {
-	// An obstacle leaves a node out, so it is never taken from an earlier reading.
+	// An obstacle may exclude the node from the upgrade, so it is always confirmed by a new survey.
 	isRecent := u.lastSurvey != nil && u.Clock.Since(u.lastSurvey.Now) < surveyMaxAge
 	if isRecent && !anyBlocks(u.lastSurvey.obstaclesOn(node)) {
 		return nil, nil

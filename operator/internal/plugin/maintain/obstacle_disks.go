@@ -8,7 +8,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
-// lostDisksOn returns the PVCs whose data would go with the node, if the command replaces it.
+// lostDisksOn returns a finding for each PVC whose data is lost if the command replaces the node, and those of boundGuardedPodsOn.
+// A PVC counts as used only if a pod on the node has it and has not ended. Any other PVC gets a note, which does not stop the run.
 func (s *survey) lostDisksOn(node string) (findings []finding) {
 	if !s.replaces {
 		return nil
@@ -36,7 +37,7 @@ func (s *survey) lostDisksOn(node string) (findings []finding) {
 // The operator keeps them on a node that goes for good.
 func (s *survey) boundGuardedPodsOn(node string) (findings []finding) {
 	for _, r := range s.on[node] {
-		if r.member == nil || r.swaps || !r.member.StatefulPod.Status.NodeBound {
+		if r.member == nil || r.getsNewVolumes || !r.member.StatefulPod.Status.NodeBound {
 			continue
 		}
 		hasLocalDisk := slices.ContainsFunc(r.volumes, func(v *corev1.PersistentVolume) bool { return s.isOnDisksOf(v, node) })
@@ -53,7 +54,7 @@ func lostDisk(node, pvc string, r *resident) finding {
 	switch {
 	case r.rebuilds:
 		return noteFinding(begin+"Pod %s is rebuilt on another node first, if its policy says that an empty member rejoins.", node, pvc, nameOf(r))
-	case r.swaps:
+	case r.getsNewVolumes:
 		return noteFinding(begin+"A swap replaces pod %s with one that starts with empty volumes.", node, pvc, nameOf(r))
 	case r.member != nil:
 		return blockingFinding(begin+"Pod %s would stay Pending. Retire this node by hand, or have the pod rebuilt: annotate its StatefulSet with "+
@@ -64,6 +65,7 @@ func lostDisk(node, pvc string, r *resident) finding {
 	return blockingFinding(begin+"Pod %s then stays Pending until the PVC is deleted. Move its data first, or upgrade this node in place.", node, pvc, nameOf(r))
 }
 
+// isOnDisksOf reports whether the volume's data is on the node's own disks.
 func (s *survey) isOnDisksOf(volume *corev1.PersistentVolume, node string) bool {
 	if volume.Spec.NodeAffinity == nil {
 		// A hostPath volume need not name its node. Its data is where its pod runs.

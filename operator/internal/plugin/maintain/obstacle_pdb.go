@@ -32,7 +32,7 @@ func (s *survey) closedPDBsOn(node string, allowance func(*policyv1.PodDisruptio
 				node, pdbs[0].Name, pdbs[1].Name, nameOf(r)))
 			continue
 		}
-		if len(pdbs) == 0 || !isCounted(pdbs[0]) || passesUnready(r.Pod, pdbs[0]) || allowance(pdbs[0]) > 0 {
+		if len(pdbs) == 0 || !hasCurrentStatus(pdbs[0]) || isEvictableWhileUnready(r.Pod, pdbs[0]) || allowance(pdbs[0]) > 0 {
 			continue
 		}
 		if !slices.Contains(closed, pdbs[0]) {
@@ -60,8 +60,9 @@ func closedPDB(node string, pdb *policyv1.PodDisruptionBudget, pods []*resident)
 		node, listPods(pods), nameOf(pdb), pdb.Status.DesiredHealthy, pdb.Status.CurrentHealthy)
 }
 
-// isCounted reports whether the disruption controller has written the status for this generation of the PDB.
-func isCounted(pdb *policyv1.PodDisruptionBudget) bool {
+// hasCurrentStatus reports whether the disruption controller has written the status for this generation of the PDB, or has reported
+// that it cannot.
+func hasCurrentStatus(pdb *policyv1.PodDisruptionBudget) bool {
 	return pdb.Status.ObservedGeneration >= pdb.Generation || syncFailure(pdb) != ""
 }
 
@@ -74,8 +75,8 @@ func syncFailure(pdb *policyv1.PodDisruptionBudget) string {
 	return c.Message
 }
 
-// passesUnready reports whether the pod is not Ready, and can be evicted without using up the PDB.
-func passesUnready(pod *corev1.Pod, pdb *policyv1.PodDisruptionBudget) bool {
+// isEvictableWhileUnready reports whether the pod is not Ready, and can be evicted without using up the PDB.
+func isEvictableWhileUnready(pod *corev1.Pod, pdb *policyv1.PodDisruptionBudget) bool {
 	if statefulpod.ReportsReady(pod) {
 		return false
 	}

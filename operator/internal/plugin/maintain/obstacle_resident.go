@@ -23,17 +23,19 @@ type resident struct {
 	node string
 	// member is nil unless the operator moves the pod.
 	member *turn.Member
-	// leaves is true if the pod has a successor that needs a node.
-	leaves bool
-	// swaps is true if that successor gets new volumes. rebuilds is true if it gets them by a rebuild, after the pod has left.
-	swaps, rebuilds bool
-	// volumes are those of its PVCs. volumesUnknown is true if it has PVCs whose volumes could not be read.
+	// successorNeedsNode is true if emptying the node replaces the pod with a new Pod.
+	successorNeedsNode bool
+	// getsNewVolumes is true if that successor starts with empty volumes, by a swap or a rebuild.
+	getsNewVolumes bool
+	// rebuilds is true if it gets them by a rebuild, after the pod has left.
+	rebuilds bool
+	// volumes are those of its PVCs. volumesUnknown is true if it has PVCs whose volumes could not be read, and is no member.
 	volumes        []*corev1.PersistentVolume
 	volumesUnknown bool
 	requests       resources
 
 	// The scheduler fills in the other fields when the pod first has to move.
-	examined bool
+	hasConstraints bool
 	// pinned is true if the pod can only return to its node.
 	pinned bool
 	// eligible are the nodes that its selectors, tolerations and volumes allow, and rivals the pods that it must stay away from.
@@ -46,11 +48,11 @@ type resident struct {
 func newResident(pod *corev1.Pod, member *turn.Member, state *clusterState, volumes map[string]*corev1.PersistentVolume) *resident {
 	r := &resident{Pod: pod, node: pod.Spec.NodeName, member: member, requests: requestsOf(pod)}
 	recreated := metav1.GetControllerOfNoCopy(pod) != nil && !belongsToNode(pod)
-	r.leaves = recreated && state.drain.drainFinds(r)
+	r.successorNeedsNode = recreated && state.drain.drainFinds(r)
 	if member != nil {
-		r.leaves = pod.DeletionTimestamp == nil
+		r.successorNeedsNode = pod.DeletionTimestamp == nil
 		r.rebuilds = state.replaces && rebuild.HasConsent(member.Set, member.StatefulPod) && rebuild.Refusal(member.Set) == ""
-		r.swaps = r.rebuilds || (state.replaces && workload.Of(member.Set).Creates())
+		r.getsNewVolumes = r.rebuilds || (state.replaces && workload.Of(member.Set).Creates())
 	}
 	for i := range pod.Spec.Volumes {
 		pvc := pvcOf(pod, &pod.Spec.Volumes[i])
@@ -87,7 +89,7 @@ func (r *resident) runsMaintain() bool {
 // keptVolumes returns the volumes that the pod's successor uses too.
 func (r *resident) keptVolumes() (kept []*corev1.PersistentVolume) {
 	for _, volume := range r.volumes {
-		if !r.swaps && !r.ownsPVC(volume.Spec.ClaimRef.Namespace+"/"+volume.Spec.ClaimRef.Name) {
+		if !r.getsNewVolumes && !r.ownsPVC(volume.Spec.ClaimRef.Namespace+"/"+volume.Spec.ClaimRef.Name) {
 			kept = append(kept, volume)
 		}
 	}
@@ -98,9 +100,9 @@ func (r *resident) volumesAllow(n *corev1.Node) bool {
 	return !slices.ContainsFunc(r.keptVolumes(), func(v *corev1.PersistentVolume) bool { return !canAttach(v, n) })
 }
 
-// waitsForNode reports whether the pod can only return to its node, whatever nodes are added.
+// waitsForNode reports whether the pod can only return to its node, whatever nodes are added. It assumes so if the volumes are unknown.
 func (r *resident) waitsForNode() bool {
-	if r.swaps {
+	if r.getsNewVolumes {
 		return false
 	}
 	if r.member != nil {

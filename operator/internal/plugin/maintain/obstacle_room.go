@@ -17,7 +17,7 @@ import (
 // karpenterNodePool is the label of the nodes that Karpenter has created.
 const karpenterNodePool = "karpenter.sh/nodepool"
 
-// limit is how many of some pods can be without a node, so that the last of them can still leave its own.
+// limit is how many pods of a set or a PDB may be down at once. If more of a node's pods find no other node, the node never becomes empty.
 type limit struct {
 	// rule describes the limit, as the end of a sentence.
 	rule    string
@@ -96,7 +96,7 @@ func (s *survey) limitsOf(r *resident) map[string]limit {
 	for _, pdb := range turn.PDBsSelecting(r.Pod, s.pdbs) {
 		ofItsSet := r.member != nil && workload.SetOfPDB(pdb) == r.member.Set.Name
 		allowed := fullAllowance(pdb)
-		// A PDB that allows nothing is reported as that.
+		// A PDB that allows no eviction at all is reported by closedPDBsOn, or for a member by the operator.
 		if !ofItsSet && allowed > 0 && statefulpod.Ready(r.Pod) {
 			limits["PDB "+nameOf(pdb)] = limit{rule: fmt.Sprintf("PDB %s lets only %d be down", nameOf(pdb), allowed), allowed: allowed}
 		}
@@ -112,7 +112,7 @@ func capOf(r *resident) limit {
 	if spec.Swap != nil && spec.Swap.Order == v1alpha1.RemoveFirst {
 		removesFirst = true
 	}
-	if r.swaps && !removesFirst {
+	if r.getsNewVolumes && !removesFirst {
 		return limit{rule: fmt.Sprintf("set %s starts a replacement before a pod leaves", name)}
 	}
 	return limit{rule: fmt.Sprintf("maxUnavailable of set %s is %d", name, r.member.Cap), allowed: r.member.Cap}
@@ -122,7 +122,7 @@ func capOf(r *resident) limit {
 // stall is tried again after the others, as in the run. It changes where the survey's pods are.
 func (s *survey) roomFindings(nodes []string) (findings []finding) {
 	var waiting []*resident
-	var firstLack string
+	var firstWhyNoNode string
 	for len(nodes) > 0 {
 		var stalled []string
 		var stalls []finding
@@ -138,7 +138,7 @@ func (s *survey) roomFindings(nodes []string) (findings []finding) {
 			for _, r := range moves.stranded {
 				if !r.pinned && !slices.Contains(waiting, r) {
 					waiting = append(waiting, r)
-					firstLack = cmp.Or(firstLack, r.whyNoNode)
+					firstWhyNoNode = cmp.Or(firstWhyNoNode, r.whyNoNode)
 				}
 			}
 			s.applyMoves(moves)
@@ -151,7 +151,7 @@ func (s *survey) roomFindings(nodes []string) (findings []finding) {
 	}
 	if len(waiting) > 0 {
 		findings = append(findings, noteFinding("No other node can take %s (%s). Such a pod is down until its node returns, unless a node is added.",
-			listPods(waiting), firstLack))
+			listPods(waiting), firstWhyNoNode))
 	}
 	return findings
 }

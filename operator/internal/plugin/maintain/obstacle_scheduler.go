@@ -119,7 +119,7 @@ func (s *scheduler) inLeavingOrder(closed []string) []*resident {
 	seen := map[string]int{}
 	for _, name := range closed {
 		for _, r := range s.on[name] {
-			if !r.leaves {
+			if !r.successorNeedsNode {
 				continue
 			}
 			place[r] = seen[r.workloadID()]
@@ -151,10 +151,10 @@ func (s *scheduler) applyMoves(m *moves) {
 
 // computeConstraints fills in, once, the pod's fields that do not depend on where other pods are.
 func (s *scheduler) computeConstraints(r *resident) {
-	if r.examined {
+	if r.hasConstraints {
 		return
 	}
-	r.examined = true
+	r.hasConstraints = true
 	r.pinned = r.waitsForNode()
 	if r.pinned {
 		return

@@ -32,7 +32,7 @@ type run struct {
 	jobs     map[types.UID]*job
 	// wakeUp ends the pause between two reconciles.
 	wakeUp chan struct{}
-	// obstacles and needsSurvey are what the last plan asked for.
+	// obstacles are those of the nodes that the last plan had inspected. needsSurvey is true if that plan needs a survey in the next input.
 	obstacles   map[types.UID][]string
 	needsSurvey bool
 }
@@ -106,7 +106,7 @@ func (r *run) reconcileUntilOver(interruptible context.Context) (upgrade.Result,
 			lastSuccess = r.Clock.Now()
 		case isRetryable(err) && r.Clock.Since(lastSuccess) <= upgrade.MaxOutage:
 			r.progress.reportEvent(upgrade.Event{Kind: upgrade.EventWaiting, Text: "retrying after an error of the API server: " + err.Error()})
-		case r.isCommandRunning():
+		case r.isCommandRunning(): // returning would interrupt that command
 			r.memory = r.memory.WithFailure(err.Error())
 			r.progress.reportEvent(upgrade.Event{Kind: upgrade.EventFailed, Text: "no further node is taken: " + err.Error()})
 		default:

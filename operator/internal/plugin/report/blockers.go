@@ -29,7 +29,8 @@ func (r *Reporter) Blockers(ctx context.Context, sets []*snapshot.Set, nodes []s
 	for _, a := range preview.Applications {
 		for _, s := range a.Steps {
 			at := slices.IndexFunc(s.Reasons, func(r v1alpha1.Reason) bool { return !cause.OnlyOrders(r) })
-			if at >= 0 && len(s.Needs) < len(s.Reasons) {
+			onlyWaitsForNeeds := len(s.Needs) >= len(s.Reasons) // assumes that each need comes with one reason
+			if at >= 0 && !onlyWaitsForNeeds {
 				lines = append(lines, fmt.Sprintf("%s/%s would block %s: %s: %s", a.Namespace, s.Pod, s.Node, s.Reasons[at].Code, s.Reasons[at].Message))
 				break
 			}

@@ -78,7 +78,7 @@ func (r *Reporter) addPodCauses(ctx context.Context, answer *Why, set *snapshot.
 	if showsSickMembers {
 		pods = slices.DeleteFunc(podsOf(set, causes), isIdleOrOther)
 	}
-	first := map[string]int{}
+	indexByKey := map[string]int{} // indices in answer.Causes
 	for i := range pods {
 		p := &pods[i]
 		root := causes.RootCause(p.Name, p.step)
@@ -87,12 +87,12 @@ func (r *Reporter) addPodCauses(ctx context.Context, answer *Why, set *snapshot.
 		if !strings.HasPrefix(root.Subject, "pod/") {
 			key += " " + root.Subject
 		}
-		at, known := first[key]
+		at, known := indexByKey[key]
 		switch {
 		case !known:
-			first[key] = len(answer.Causes)
+			indexByKey[key] = len(answer.Causes)
 			answer.addCause(podCause(set, p, root))
-		case answer.Causes[at].Operation == "" && p.Operation != "": // a step can be called off, which is one more way out
+		case answer.Causes[at].Operation == "" && p.Operation != "": // prefer a pod with a step: canceling that is one more way out
 			alike := answer.Causes[at].Alike
 			answer.Causes[at] = podCause(set, p, root)
 			answer.Causes[at].Alike = alike
@@ -189,8 +189,8 @@ func (r *Reporter) completeCauses(ctx context.Context, a *Why) {
 	a.Lacks = r.Lacks
 }
 
-// callsFor describes the Policy's answered calls for the cause's Operation, since one cause stands for all its pods that wait alike.
-// A failed call is one of a step's reasons.
+// callsFor describes the answered calls of actions for the cause's whole Operation, since one cause stands for all its pods that wait alike.
+// It omits calls without an answer: a failed call is already one of the step's reasons.
 func callsFor(c *Cause) (calls []string) {
 	for p := range c.set.Policies {
 		for _, r := range c.set.Policies[p].Status.Actions {

@@ -165,8 +165,8 @@ func isSettling(s Step) bool {
 	return slices.ContainsFunc(s.Reasons, func(why v1alpha1.Reason) bool { return strings.HasSuffix(why.Code, ".settling") })
 }
 
-// previewEvictions stores in f the verdict on each pod's eviction, and the leaders. It retries until the verdicts are based on facts, or
-// waiting is done.
+// previewEvictions stores in f the verdict on each pod's eviction, and the leaders. It retries until the verdicts are based on facts and no
+// election is settling, or until the context waiting ends. The requests themselves use ctx.
 func (r *Reporter) previewEvictions(ctx, waiting context.Context, set *snapshot.Set, f *FirstFacts) {
 	in, err := r.readPlannerInput(ctx, set)
 	if err != nil {

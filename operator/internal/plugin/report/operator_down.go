@@ -30,7 +30,7 @@ func (r *Reporter) addOperatorDown(ctx context.Context, a *Why, set *snapshot.Se
 	a.addCause(causeOf(set, "Waiting", set.Causes(r.Shell, nil).OperatorDown(pod)))
 }
 
-// noteOperatorDown warns that the statuses in a report may be outdated, and reports whether it has.
+// noteOperatorDown reports whether the operator is down. If so, it notes that the report's statuses may be outdated.
 func (r *Reporter) noteOperatorDown(ctx context.Context, set *snapshot.Set) bool {
 	down := r.operatorIsDown(ctx, set)
 	switch {

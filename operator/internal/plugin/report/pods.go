@@ -38,7 +38,8 @@ type Pod struct {
 
 	index int32
 	step  cause.Step
-	own   cause.Cause
+	// own is the pod's direct cause, which need not be the root cause. Its Subject is empty for an idle pod.
+	own cause.Cause
 	// unavailable says why the pod does not serve; empty when it does, or does not exist yet.
 	unavailable string
 }

@@ -117,19 +117,19 @@ func (r *Reporter) addNodesAndRoles(ctx context.Context, set *snapshot.Set, step
 	}
 }
 
-// addSteps adds steps of one type, each with its turn, its verdict or a note. With inLine, they go one after another as they are listed.
-func (t *turnOrder) addSteps(ctx context.Context, left []dryrun.Step, inLine bool) {
+// addSteps adds steps of one type, each with its turn, its verdict or a note. With oneByOne, they go one after another as they are listed.
+func (t *turnOrder) addSteps(ctx context.Context, left []dryrun.Step, oneByOne bool) {
 	note := ""
-	if !inLine {
+	if !oneByOne {
 		left = slices.DeleteFunc(left, t.addIfBlocked)
 	}
 	for len(left) > 0 && note == "" {
 		asked := left[:min(len(left), maxAsked)]
-		if inLine {
+		if oneByOne {
 			asked = left[:1]
 		}
 		switch {
-		case inLine && t.addIfBlocked(left[0]):
+		case oneByOne && t.addIfBlocked(left[0]):
 			left = left[1:]
 			note = noteAfter
 		case left[0].Type == v1alpha1.ScaleOut:
@@ -138,7 +138,7 @@ func (t *turnOrder) addSteps(ctx context.Context, left []dryrun.Step, inLine boo
 			note = noteLater
 		default:
 			var placed map[string]bool
-			placed, note = t.addTurn(ctx, asked, inLine)
+			placed, note = t.addTurn(ctx, asked, oneByOne)
 			left = slices.DeleteFunc(left, func(s dryrun.Step) bool { return placed[s.Pod] })
 		}
 	}
@@ -160,7 +160,7 @@ func (t *turnOrder) addIfBlocked(s dryrun.Step) bool {
 
 // addTurn previews the steps once, and returns the pods that it has added. A note that is not empty ends the turns, and applies to the
 // remaining steps.
-func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, inLine bool) (placed map[string]bool, note string) {
+func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, oneByOne bool) (placed map[string]bool, note string) {
 	verdicts, answered := t.requestVerdicts(ctx, asked)
 	if !answered {
 		t.preview.Unanswered = true
@@ -168,7 +168,7 @@ func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, inLine boo
 	}
 	staysDown := map[string]bool{}
 	placed = map[string]bool{}
-	last := false
+	isLastTurn := false
 	for _, s := range asked {
 		staysDown[s.Pod] = s.StaysDown
 	}
@@ -177,7 +177,7 @@ func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, inLine boo
 			step := Step{Turn: t.turn + 1, Pod: v.Pod, Type: asked[0].Type, Verdict: string(v.Verdict)}
 			if staysDown[v.Pod] {
 				step.Note = noteStayOut
-				last = true // the others were evaluated with this pod down, and it stays down
+				isLastTurn = true // the others were evaluated with this pod down, and it stays down
 			}
 			t.steps = append(t.steps, step)
 			placed[v.Pod] = true
@@ -185,7 +185,7 @@ func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, inLine boo
 	}
 	if len(placed) > 0 {
 		t.turn++
-		if !last {
+		if !isLastTurn {
 			return placed, ""
 		}
 	}
@@ -198,7 +198,7 @@ func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, inLine boo
 	switch {
 	case len(verdicts) < len(asked):
 		return placed, noteNew
-	case inLine:
+	case oneByOne:
 		return placed, noteAfter
 	}
 	return placed, noteLater

@@ -34,7 +34,7 @@ type Why struct {
 	Outcome Outcome `json:"outcome"`
 	// Suspended is true if Assent is suspended, and holds no guarded pod.
 	Suspended bool `json:"suspended,omitempty"`
-	// Note is what there is to say beside the causes, or in their place.
+	// Note continues a sentence that starts with Subject, such as "has ended". It is printed before the causes, if there are any.
 	Note   string  `json:"note,omitempty"`
 	Causes []Cause `json:"causes"`
 	// More pods wait for other reasons than those shown.

@@ -42,12 +42,19 @@ type member struct {
 	sentinels *member
 	// peers are the sets and Services that it connects to.
 	peers []string
-	// kind is empty for a StatefulSet. operator is as in ownerOrOperator, and managed as in origin.
-	kind, operator, managed, tier string
-	pods                          []*corev1.Pod
-	// byPods is the Policy that selects its pods, all but the unselected ones. standIn is the name of their group.
-	byPods     *v1alpha1.Policy
-	standIn    string
+	// kind is empty for a StatefulSet.
+	kind string
+	// operator names what evidently runs a StatefulSet that has no owner.
+	operator string
+	// managed is the name of the set whose pods Assent creates, or guards by their owner's kind. It is empty for other members.
+	managed string
+	// tier is the result of tierOf.
+	tier string
+	pods []*corev1.Pod
+	// byPods is the Policy that selects its pods, or nil. standIn is the name of their group.
+	byPods  *v1alpha1.Policy
+	standIn string
+	// unselected are the names of its pods that are not in that group.
 	unselected []string
 }
 
@@ -141,7 +148,8 @@ func groupByApplication(all []*member) (groups [][]*member) {
 
 func bothSetAndDiffer(a, b string) bool { return a != "" && b != "" && a != b }
 
-// isOtherCluster reports whether the two members are surely not of one cluster.
+// isOtherCluster reports whether the two members must not be put into one application. Members of unknown systems may share one only if
+// they have the same owner and tier.
 func (m *member) isOtherCluster(o *member) bool {
 	switch {
 	case m.kind != o.kind, m.isDedicatedController() != o.isDedicatedController():

@@ -53,8 +53,10 @@ type pdbCoverage struct {
 	pods map[int]int
 	// byRole has the pods that a PDB selects by a label which their set's other pods lack.
 	byRole map[int][]string
-	// without are sets and pods that no PDB selects. twice are the risks of those that two select.
-	without, twice []string
+	// without are the names of sets and pods that no PDB selects.
+	without []string
+	// twice has the text of a risk for each batch of pods that several PDBs select.
+	twice []string
 }
 
 // coverageByPDBs returns which PDBs select which of the group's pods.

@@ -22,7 +22,7 @@ type Plan struct {
 	Create *v1alpha1.Policy
 	// Label is true if the sets get the labels.
 	Label bool
-	// Done is true if the sets have requested Policy already.
+	// Done is true if a label or a selector assigns Policy to all the sets already. That policy need not be in force.
 	Done bool
 	// Problem is why a person has to choose.
 	Problem string
@@ -169,7 +169,7 @@ func (g *group) newPolicy(extends string) *v1alpha1.Policy {
 	if len(g.members) > 1 {
 		name = g.name
 	}
-	if name[0] < 'a' {
+	if name[0] < 'a' { // it starts with a digit
 		name = "db-" + name
 	}
 	p := &v1alpha1.Policy{

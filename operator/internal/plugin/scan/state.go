@@ -14,8 +14,8 @@ import (
 // podsOnly is the policy for a system that is not recognized.
 const podsOnly = "default"
 
-// allSteps is how many kinds of step can be held.
-const allSteps = 4
+// kindsOfHeldSteps is how many kinds of step can be held.
+const kindsOfHeldSteps = 4
 
 // guardState is how far an application is guarded now.
 type guardState struct {
@@ -29,7 +29,8 @@ type guardState struct {
 	requested bool
 	// inForce is true if that policy also holds the pods, as far as is known.
 	inForce bool
-	text    string
+	// text describes the state for Application.Guard.
+	text string
 	// holds is nil for all steps.
 	holds v1alpha1.Holds
 }
@@ -59,7 +60,7 @@ func (g *group) currentState() guardState {
 		applications = append(applications, cmp.Or(g.applicationOf(m), m.Name))
 		s.own = cmp.Or(s.own, g.policyNamed(policy))
 	}
-	if len(s.holds) == allSteps {
+	if len(s.holds) == kindsOfHeldSteps {
 		s.holds = nil
 	}
 	slices.Sort(s.policies)

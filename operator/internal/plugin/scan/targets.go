@@ -27,6 +27,7 @@ var (
 // findTargets returns a selector for the group's sets or pods and no others, with as few labels as identify the cluster. It returns nil if
 // there is none.
 func (g *group) findTargets() *metav1.LabelSelector {
+	// common has the stable labels that all members share, and naming those of them that name the owner or describe the workload.
 	naming := map[string]string{}
 	common := map[string]string{}
 	var differing []metav1.LabelSelectorRequirement
@@ -46,7 +47,7 @@ func (g *group) findTargets() *metav1.LabelSelector {
 		}
 	}
 	tries := []*metav1.LabelSelector{{MatchLabels: naming}, {MatchLabels: common}}
-	// Users can override the recommended labels, but not an operator's own.
+	// Users can override the labels app.kubernetes.io/*, but not an operator's own. So the operator's labels are tried first.
 	own := maps.Clone(naming)
 	maps.DeleteFunc(own, func(key, _ string) bool { return strings.HasPrefix(key, "app.kubernetes.io/") })
 	if g.isPodGroup() && len(own) > 1 && slices.Contains(slices.Collect(maps.Values(own)), owner) {

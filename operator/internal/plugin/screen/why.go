@@ -151,7 +151,11 @@ func (p *page) writeCause(c *report.Cause) {
 	}
 	p.writeLabeled("Ask", c.Ask)
 	for i, w := range c.Withheld {
-		p.writeLabeled(labelIfFirst(i+len(c.Ask), "Ask"), "someone who may "+w.Needs+": "+w.Does)
+		label := ""
+		if i == 0 && c.Ask == "" {
+			label = "Ask"
+		}
+		p.writeLabeled(label, "someone who may "+w.Needs+": "+w.Does)
 	}
 	for i, way := range c.Details {
 		p.writeLine(labelSpan(labelIfFirst(i, "Details")), span{way.Command, cyan})
@@ -177,7 +181,7 @@ func (p *page) writeBlockedStep(c *report.Cause) {
 	var codes []string
 	for _, r := range c.Reasons {
 		switch {
-		case r.Code == "", r.Code == c.Root.Code && (r.Message == c.Root.Message || !p.Wide):
+		case r.Code == "", r.Code == c.Root.Code && (r.Message == c.Root.Message || !p.Wide): // nothing to add to the line "Cause"
 		case p.Wide:
 			p.writeLabeled("Reason", strings.Trim(r.Code+": "+r.Message, ": "))
 			p.writeRule(r)

@@ -207,13 +207,13 @@ func (c *Cluster) Zones(ctx context.Context) (map[string]string, error) {
 	return zones, nil
 }
 
-// SetsOfAllNamespaces reads the sets that a report about a node needs. If the user may not list all namespaces, it reads only the namespace
-// own.
-func (c *Cluster) SetsOfAllNamespaces(ctx context.Context, own string) ([]*Set, error) {
+// SetsOfAllNamespaces reads the sets that a report about a node needs. If the user may not list all namespaces, it reads only
+// ownNamespace.
+func (c *Cluster) SetsOfAllNamespaces(ctx context.Context, ownNamespace string) ([]*Set, error) {
 	sets, _, err := c.Sets(ctx, "")
 	if apierrors.IsForbidden(err) {
-		c.NoteMissing("other namespaces than %s: you may not list their sets", own)
-		sets, _, err = c.Sets(ctx, own)
+		c.NoteMissing("other namespaces than %s: you may not list their sets", ownNamespace)
+		sets, _, err = c.Sets(ctx, ownNamespace)
 	}
 	return sets, err
 }

@@ -23,5 +23,6 @@ func JoinSteps(steps v1alpha1.Holds) string {
 	for _, step := range steps {
 		words = append(words, strings.Replace(strings.ToLower(string(step)), "scaleins", "scale-ins", 1))
 	}
-	return strings.Replace(strings.Join(words, " and "), " and ", ", ", max(0, len(words)-2))
+	commas := max(0, len(words)-2) // only the last "and" stays
+	return strings.Replace(strings.Join(words, " and "), " and ", ", ", commas)
 }
