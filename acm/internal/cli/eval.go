@@ -244,12 +244,13 @@ func (emptyPolicy) Evaluate(context.Context, *decision.Question, *facts.Snapshot
 
 // earliestCollection returns the oldest time at which a collector delivered, or now if none delivered earlier.
 func earliestCollection(s *facts.Snapshot, now time.Time) time.Time {
+	earliest := now
 	for _, c := range s.Collectors() {
-		if c.AsOf > 0 && timeFromUnix(c.AsOf).Before(now) {
-			now = timeFromUnix(c.AsOf)
+		if c.AsOf > 0 && timeFromUnix(c.AsOf).Before(earliest) {
+			earliest = timeFromUnix(c.AsOf)
 		}
 	}
-	return now
+	return earliest
 }
 
 // storeOf copies the snapshot into a store, because the evaluator adds the pods that a request expects. If no collector has a
@@ -272,15 +273,15 @@ func storeOf(s *facts.Snapshot, wanted []string, now time.Time) *facts.Store {
 	}
 	c := facts.Changes{At: s.LastChange(), Pods: maps.Collect(s.Pods().All()), Nodes: maps.Collect(s.Nodes().All())}
 	// The first collector other than Kubernetes reports the members, shards and election.
-	owner := ""
+	reporter := ""
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		source := sources[name]
 		r := facts.Report{Collector: name, OK: source.OK, Error: source.Error, AsOf: source.AsOf}
 		if raw, ok := s.Raw()[name]; ok {
 			r.Facts = &facts.Facts{Raw: raw}
 		}
-		if name != facts.Kubernetes && owner == "" {
-			owner = name
+		if name != facts.Kubernetes && reporter == "" {
+			reporter = name
 			reported := applicationFacts
 			if r.Facts != nil {
 				reported.Raw = r.Facts.Raw
@@ -320,8 +321,8 @@ type memoryLog struct{ entries []contract.Entry }
 // Decided keeps the entry.
 func (k *memoryLog) Decided(e contract.Entry) { k.entries = append(k.entries, e) }
 
-// entriesFor returns an entry for each decision of the answer. The evaluator does not log a decision again that it made without the
-// policy for the first request. The entry of such a decision is built from the answer, which has all its details.
+// entriesFor returns an entry for each decision of the answer. A decision that needed no policy may be the same as for evaluateOnce's first
+// request, and the evaluator does not log it again. The entry of such a decision is built from the answer, which has all its details.
 func (k *memoryLog) entriesFor(a decision.Answer, s *decision.State, now time.Time) []contract.Entry {
 	entries := make([]contract.Entry, 0, len(a.Decisions))
 	for _, d := range a.Decisions {

@@ -76,11 +76,11 @@ func exportedFiles(ctx context.Context, p policyDocument, policyDir, bundlePath 
 	if err != nil {
 		return nil, err
 	}
-	extension, size, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	extension, extensionSize, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if err != nil {
 		return nil, err
 	}
-	if p.Spec.Bundle == nil || size > 0 {
+	if p.Spec.Bundle == nil || extensionSize > 0 {
 		files, err = base.Exported(ctx, extension)
 	} else {
 		files, err = filesWithCollectedFacts(ctx, base)
@@ -190,11 +190,11 @@ func importPolicy(ctx context.Context, dir string) (p policyDocument, base *bund
 	}
 	base, baseErr := bundle.ContentOf(bundle.ExportFolder, files)
 	folder, folderErr := bundle.Read(bundle.Folder{Name: filepath.Base(dir), Path: dir})
-	exported, size, extensionErr := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	exported, extensionSize, extensionErr := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if err := cmp.Or(baseErr, folderErr, extensionErr); err != nil {
 		return p, nil, err
 	}
-	if p.Spec.Bundle != nil && size == 0 {
+	if p.Spec.Bundle != nil && extensionSize == 0 {
 		return importWholeBundle(ctx, p, base, folder)
 	}
 	edited, err := base.Imported(ctx, exported, folder)

@@ -241,6 +241,7 @@ func (o *operationFile) addSets(s *decision.State, seen *facts.Snapshot) {
 		}
 		indices[set].Insert(index)
 	}
+	// inFacts has the indices of the facts' pods, without those that the steps and the file add below.
 	inFacts := map[string][]facts.Range{}
 	for _, p := range seen.Pods().All() {
 		addIndex(p.Set, p.Index)

@@ -155,9 +155,9 @@ func loadPolicyObject(ctx context.Context, gate bundle.Gate, file string, p *v1a
 
 // loadPolicyOnBundle loads the bundle that the Policy extends or contains, and then that bundle with the Policy's own rules.
 func loadPolicyOnBundle(ctx context.Context, gate bundle.Gate, content *bundle.Content, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
-	base := gate
-	base.Untested = base.Untested || p.Spec.Extends != "" // the tests of an extended bundle are not the team's
-	extension, size, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
+	baseGate := gate
+	baseGate.Untested = gate.Untested || p.Spec.Extends != "" // the tests of an extended bundle are not the team's
+	extension, extensionSize, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
 	if !slices.Contains([]v1alpha1.PolicyMode{"", v1alpha1.PolicyEnforce, v1alpha1.PolicyObserve}, p.Spec.Mode) {
 		err = fmt.Errorf("spec.mode: %q, want Enforce or Observe", p.Spec.Mode)
 	}
@@ -166,9 +166,9 @@ func loadPolicyOnBundle(ctx context.Context, gate bundle.Gate, content *bundle.C
 		err = fmt.Errorf("spec.maxUnavailable: %.40q, want a number of at least 1, or 1%% to 100%%", maxUnavailable)
 	}
 	if err == nil {
-		loaded, report, err = base.Load(ctx, content)
+		loaded, report, err = baseGate.Load(ctx, content)
 	}
-	if err != nil || size == 0 {
+	if err != nil || extensionSize == 0 {
 		return loaded, report, err
 	}
 	content, err = loaded.Extended(extension)
@@ -200,26 +200,26 @@ func extendedBundle(policyDir, name string) (*bundle.Content, error) {
 	return content, nil
 }
 
-// testPolicies prints the failing tests and one line for each Policy of a file. It reports whether an ACM would load all of them.
-// visit may be nil.
+// testPolicies prints the failing tests and one line for each Policy of a file. It reports whether all of them pass: an ACM would load
+// them, they read no facts or groups that never exist, and visit returns true. visit may be nil.
 func testPolicies(ctx context.Context, out io.Writer, gate bundle.Gate, file string, visit policyVisit) (bool, error) {
 	all, err := readPolicies(file, nil)
-	good := true
+	allPass := true
 	for _, p := range all {
 		loaded, report, err := loadPolicyObject(ctx, gate, file, p.Policy)
 		if err != nil {
-			good = printRefusal(out, "Policy "+p.Name, err)
+			allPass = printRefusal(out, "Policy "+p.Name, err)
 			continue
 		}
 		for _, w := range loaded.Bundle.Warnings {
 			fmt.Fprintf(out, "%s%s\n", warningPrefix(w), w)
 		}
 		if reportCheckFailure(out, "Policy "+p.Name, loaded) {
-			good = false
+			allPass = false
 			continue
 		}
 		if visit != nil && !visit(ctx, out, "Policy "+p.Name, loaded) {
-			good = false
+			allPass = false
 			continue
 		}
 		if loaded.Tests.Failed > 0 {
@@ -228,5 +228,5 @@ func testPolicies(ctx context.Context, out io.Writer, gate bundle.Gate, file str
 		}
 		fmt.Fprintf(out, "Policy %s: ok, %d tests passed\n", p.Name, report.Passed)
 	}
-	return good, err
+	return allPass, err
 }

@@ -141,14 +141,14 @@ func (t *replayTally) replayRecord(ctx context.Context, table io.Writer, p *engi
 		return nil
 	}
 	t.evaluated++
-	now, err := t.evaluateAgain(ctx, p, r)
+	replayed, err := t.evaluateAgain(ctx, p, r)
 	var unknown explain.NotKnown
 	switch {
 	case errors.As(err, &unknown):
 		t.unknown[string(unknown)]++
 	case err != nil:
 		return fmt.Errorf("decision %s: %w", r.ID, err)
-	case r.Decision.Summary() == now.Summary():
+	case r.Decision.Summary() == replayed.Summary():
 		t.same++
 	default:
 		t.different++
@@ -156,7 +156,7 @@ func (t *replayTally) replayRecord(ctx context.Context, table io.Writer, p *engi
 			fmt.Fprintln(table, "TIME\tOPERATION\tTYPE/STAGE\tPOD\tTHEN\t\tNOW")
 		}
 		d := &r.Decision
-		fmt.Fprintf(table, "%s\t%s\t%s/%s\t%s\t%s\t->\t%s\n", r.Time.Format(time.RFC3339), d.Operation, d.Type, d.Stage, d.Pod, d.Summary(), now.Summary())
+		fmt.Fprintf(table, "%s\t%s\t%s/%s\t%s\t%s\t->\t%s\n", r.Time.Format(time.RFC3339), d.Operation, d.Type, d.Stage, d.Pod, d.Summary(), replayed.Summary())
 	}
 	return nil
 }

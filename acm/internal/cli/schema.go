@@ -71,7 +71,8 @@ func (s schemas) findViolations(name string, doc any) []*jsonschema.ValidationEr
 }
 
 // checkFile returns the mistakes in a file of facts or an operation, each with its line and what to write instead. decodeErr is the
-// error of the file's strict decoder, which has neither. raw is the file's content, and text is what is validated.
+// error of the file's strict decoder, which has no line and no advice. raw is the file's content, in which lines are looked up.
+// text is the same document, perhaps encoded again, and is validated against the schema.
 func checkFile(schema, file string, raw, text []byte, decodeErr error) error {
 	var doc any
 	var pathPrefix []string
@@ -101,8 +102,8 @@ func checkFile(schema, file string, raw, text []byte, decodeErr error) error {
 	return errors.Join(found...)
 }
 
-// rejectsFile reports whether a violation makes the file invalid. The schema of facts describes what a policy gets, and a person may
-// write less. decoded is true if the strict decoder accepted the file.
+// rejectsFile reports whether a violation makes the file invalid. The schema of facts describes what a policy gets, and a handwritten
+// file may leave out required fields. decoded is true if the strict decoder accepted the file.
 func rejectsFile(v *jsonschema.ValidationError, schema string, decoded bool) bool {
 	switch v.ErrorKind.(type) {
 	case *kind.Required, *kind.Minimum:

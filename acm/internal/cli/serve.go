@@ -109,17 +109,17 @@ is refused. Without them nothing is encrypted, which is safe only on a single ma
 // validate refuses flags with which the ACM would start, but could not work.
 func (o *serveOptions) validate() error {
 	for _, d := range []struct {
-		flag        string
-		have, least time.Duration
-		why         string
+		flag          string
+		have, minimum time.Duration
+		why           string
 	}{
 		{"expires-after", o.expiresAfter, time.Second, "an approval would have run out before the operator could act on it"},
 		{"evaluation-budget", o.evaluationCPULimit, time.Millisecond, "every evaluation would be cut off"},
 		{"bundle-max-age", o.bundleMaxAge, 0, "0 is for ever"},
 		{"drain-unseen-after", o.drainUnseenAfter, 0, "0 is never"},
 	} {
-		if d.have < d.least {
-			return fmt.Errorf("--%s is %s, want at least %s: %s", d.flag, d.have, d.least, d.why)
+		if d.have < d.minimum {
+			return fmt.Errorf("--%s is %s, want at least %s: %s", d.flag, d.have, d.minimum, d.why)
 		}
 	}
 	if o.expiresAfter > maxExpiresAfter {

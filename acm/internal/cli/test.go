@@ -34,7 +34,7 @@ lose data or the majority is a warning, which includes the smallest such state a
 			ctx := cmd.Context()
 			out := cmd.OutOrStdout()
 			visit := func(gate bundle.Gate, f bundle.Folder) bool { return testBundle(ctx, out, gate, f, quiet, update) }
-			return eachBundle(ctx, out, dirs, key, testLoaded, visit)
+			return eachBundle(ctx, out, dirs, key, runExtraTestChecks, visit)
 		},
 	}
 	addKeyFlags(cmd.Flags(), &key)
@@ -46,8 +46,8 @@ lose data or the majority is a warning, which includes the smallest such state a
 // policyVisit runs further checks on a Policy that has passed the load gate, and reports whether they pass.
 type policyVisit func(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) bool
 
-// eachBundle visits the bundles and Policies in dirs. The error is errFailed if there are none, or if a visit returns false.
-// visitPolicy may be nil.
+// eachBundle visits the bundles and Policies in dirs. The error is errFailed if a folder has no bundle, if bundles are duplicates,
+// if a Policy fails, or if a visit returns false. visitPolicy may be nil.
 func eachBundle(ctx context.Context, out io.Writer, dirs []string, key bundle.KeyFile, visitPolicy policyVisit, visit func(bundle.Gate, bundle.Folder) bool) error {
 	gate, err := newGate(0)
 	if err != nil {
@@ -112,7 +112,7 @@ func testBundle(ctx context.Context, out io.Writer, gate bundle.Gate, f bundle.F
 	for _, w := range loaded.Bundle.Warnings {
 		fmt.Fprintf(out, "%s%s\n", warningPrefix(w), w)
 	}
-	if !factsUpToDate || !testLoaded(ctx, out, f.Name, loaded) {
+	if !factsUpToDate || !runExtraTestChecks(ctx, out, f.Name, loaded) {
 		return false
 	}
 	return printSummaryLine(out, f, loaded)

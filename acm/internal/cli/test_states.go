@@ -15,9 +15,9 @@ import (
 // statesTimeout ends the exhaustive check of rules that are far slower than the shipped ones.
 const statesTimeout = 2 * time.Minute
 
-// testLoaded runs what acm test does beyond acm check: it fails outdated tests, and runs the exhaustive check. It reports whether no
+// runExtraTestChecks runs what acm test does beyond acm check: it fails outdated tests, and runs the exhaustive check. It reports whether no
 // test has failed.
-func testLoaded(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) bool {
+func runExtraTestChecks(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) bool {
 	if slices.ContainsFunc(loaded.Bundle.Warnings, func(w bundle.Problem) bool { return w.OutdatedTest }) {
 		fmt.Fprintf(out, "%s: FAILED, a test expects what an earlier release did; a running ACM loads the rules, with a warning\n", name)
 		return false

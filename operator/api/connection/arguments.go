@@ -21,7 +21,7 @@ func (c container) commandLines() [][]string {
 	return all
 }
 
-// findFlag finds --name=VALUE or --name VALUE, also within a script. A flag may be there without a value.
+// findFlag finds --name=VALUE or --name VALUE, also within a script. For a flag without a value, there is true too.
 func (c container) findFlag(name string) (value setting, there bool) {
 	for _, line := range c.commandLines() {
 		for i, arg := range line {

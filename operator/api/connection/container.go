@@ -14,7 +14,7 @@ const filePrefix = "file:"
 // variableReference is a text that Kubernetes replaces with a variable.
 var variableReference = regexp.MustCompile(`^\$\(([-.\w]+)\)$`)
 
-// container is one of a pod's, with the pod's volumes.
+// container is a container of a pod, with the pod's volumes.
 type container struct {
 	*corev1.Container
 	volumes []corev1.Volume
@@ -35,7 +35,7 @@ type setting struct {
 	Value
 	// unknown is true if the container gets a value that the spec does not show. Text is then at most an expression for it.
 	unknown bool
-	// mounted: the source is the path of the Secret's key.
+	// mounted is true if the source's value is the path at which the container mounts the Secret's key.
 	mounted bool
 	// unset is the variable that would have the value. It is not in env, so only envFrom can give it.
 	unset string
@@ -76,11 +76,11 @@ func (c container) lookupSource(s Source) setting {
 		return found
 	}
 	found := c.resolveVariable(name, len(c.Env))
-	at := c.resolveVariable(name+"_FILE", len(c.Env))
+	filePath := c.resolveVariable(name+"_FILE", len(c.Env))
 	_, hasValue := found.knownValue()
-	hasFileVariable := at.unknown || at.Value != Value{}
+	hasFileVariable := filePath.unknown || filePath.Value != Value{}
 	if !hasValue && hasFileVariable {
-		return at.fileContent()
+		return filePath.fileContent()
 	}
 	return found
 }
@@ -134,7 +134,7 @@ func (c container) secretFiles() (all []file) {
 			switch {
 			case m.SubPath == "":
 				all = append(all, file{path.Join(m.MountPath, f.path), f.secret, f.key})
-			case f.key == "":
+			case f.key == "": // subPath selects one key of a whole Secret
 				all = append(all, file{path.Clean(m.MountPath), f.secret, m.SubPath})
 			case within:
 				all = append(all, file{path.Join(m.MountPath, below), f.secret, f.key})
@@ -177,10 +177,10 @@ func (c container) fileAt(at string) (Value, bool) {
 
 // fileEnding returns the Secret's key for a source of the form DIR/NAME or NAME#KEY. See Source.
 func (c container) fileEnding(source string) (Value, bool) {
-	end, other, _ := strings.Cut(source, "#")
+	end, otherKey, _ := strings.Cut(source, "#")
 	v, there := c.findFile("/"+end, strings.HasSuffix)
-	if there && other != "" {
-		v.Key = other
+	if there && otherKey != "" {
+		v.Key = otherKey
 	}
 	return v, there
 }

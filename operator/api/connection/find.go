@@ -14,18 +14,19 @@ const maxCandidates = 8
 // Value is a key of a Secret, or a text in the pod's spec.
 type Value struct {
 	Secret, Key string
-	// Text counts without a Secret, and if the Secret lacks the key.
+	// Text is the value if Secret is empty, or if the Secret lacks the key.
 	Text string
 }
 
-// Candidate is a login or a set of certificates. It counts if its main item can be read.
+// Candidate is a login or a set of certificates. It is usable if its main item can be read.
 type Candidate struct {
-	// Main is password, sentinel-password or ca.crt. Of several candidates with one, the first that can be read counts.
+	// Main is password, sentinel-password or ca.crt. Of the candidates with the same Main, the first that can be read is used.
 	Main string
-	// Items have the names of a Policy's connection.secretRef.
+	// Items has the values by the keys of the Secret in a Policy's connection.secretRef.
 	Items map[string]Value
-	List  bool
-	// UserUnknown: the pod may get another user than Items has, as from a ConfigMap.
+	// List is true if username and password are comma-separated lists. See Login.
+	List bool
+	// UserUnknown is true if the pod may get another user than Items has, such as from a ConfigMap.
 	UserUnknown bool
 }
 
@@ -131,14 +132,14 @@ func (c container) loginCandidate(l Login, password Value) Candidate {
 // password. It skips another Secret that is optional, because that may be absent, which would fail the login.
 func (c container) findUser(s Source, passwordSecret string) (user Value, unknown bool) {
 	found := c.lookupSource(s)
-	sources := 0
+	possibleEnvFroms := 0
 	user, _ = found.knownValue()
 	for _, from := range slices.Backward(c.EnvFrom) {
 		key, may := envFromKey(&from, found.unset)
 		if !may {
 			continue
 		}
-		sources++
+		possibleEnvFroms++
 		ref := from.SecretRef
 		if ref == nil {
 			continue
@@ -148,8 +149,8 @@ func (c container) findUser(s Source, passwordSecret string) (user Value, unknow
 			user = Value{Secret: ref.Name, Key: key}
 		}
 	}
-	mayComeFromElsewhere := found.unknown || sources > 0
-	return user, sources > 1 || (user.Secret == "" && mayComeFromElsewhere)
+	mayComeFromElsewhere := found.unknown || possibleEnvFroms > 0
+	return user, possibleEnvFroms > 1 || (user.Secret == "" && mayComeFromElsewhere)
 }
 
 // tlsCandidate returns the certificates that the hint describes, and false without a CA in a Secret. It looks for the CA's file in the whole
@@ -159,8 +160,9 @@ func (c container) tlsCandidate(t TLS, pod []container) (Candidate, bool) {
 		return Candidate{}, false
 	}
 	ca, _ := c.valueOf(t.CA)
+	caIsFile := strings.HasPrefix(string(t.CA), filePrefix)
 	for _, other := range pod {
-		if ca.Secret == "" && strings.HasPrefix(string(t.CA), filePrefix) {
+		if ca.Secret == "" && caIsFile {
 			ca, _ = other.valueOf(t.CA)
 		}
 	}
@@ -175,12 +177,12 @@ func (c container) tlsCandidate(t TLS, pod []container) (Candidate, bool) {
 
 // isOn reports whether the switch in TLS.If is on. It ignores a helper's flag, which may be for the helper's own port.
 func (c container) isOn(s Source) bool {
-	name, want, compares := strings.Cut(string(s), "=")
+	name, want, hasWantedValue := strings.Cut(string(s), "=")
 	text, _, _ := strings.Cut(strings.ToLower(c.lookupSource(Source(name)).Text), "://")
 	switch {
 	case c.isHelper() && strings.HasPrefix(name, "--"):
 		return false
-	case compares:
+	case hasWantedValue:
 		return strings.EqualFold(text, want)
 	case strings.HasPrefix(name, "--"):
 		_, there := c.findFlag(name)

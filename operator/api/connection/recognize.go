@@ -17,10 +17,10 @@ var (
 		xtrabackup proxy haproxy proxysql maxscale router pgpool pgbouncer pooler`)
 	// imitators speak the protocol of another system. A bundle fits one only if its images name it.
 	imitators = strings.Fields(`redpanda dragonfly keydb kvrocks ferretdb`)
-	// editions are words that leave an image what it is, such as those of percona-server-mongodb.
+	// editions are words in an image's name that only name a vendor or a variant, such as percona and server in percona-server-mongodb.
 	editions = strings.Fields(`server cluster ha sentinel repmgr stack community enterprise distribution oss native alpine ubi rhel
 		cp percona crunchy bitnami photon`)
-	// shortNames begin the variables of a system whose image has a longer name.
+	// shortNames maps the first word of a variable to the word in its system's image, where the two differ.
 	shortNames = map[string]string{"pgdata": "postgres", "zoo": "zookeeper", "es": "elasticsearch", "elastic": "elasticsearch"}
 	// addressWords are in the name of a variable that says where a server is.
 	addressWords = strings.Fields(`host hosts hostname port url uri addr address endpoint endpoints servers brokers`)
@@ -107,16 +107,16 @@ func (h *Hints) isServer(c container) bool {
 	if slices.ContainsFunc(words, isOtherImitator) || isOtherImitator(c.lastWord()) {
 		return false
 	}
-	named := containsAny(words, h.Images)
-	other := slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(h.Images, w) && !slices.Contains(editions, w) })
-	if named && !other {
+	imageNamesSystem := containsAny(words, h.Images)
+	imageHasOtherWords := slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(h.Images, w) && !slices.Contains(editions, w) })
+	if imageNamesSystem && !imageHasOtherWords {
 		return true
 	}
 	configured := c.hasPVC() && h.hasSystemVariables(c)
 	if configured && h.isPostgreSQLWithoutPorts(c) {
 		return true
 	}
-	suggested := named || configured || slices.Contains(h.Images, c.lastWord())
+	suggested := imageNamesSystem || configured || slices.Contains(h.Images, c.lastWord())
 	return suggested && h.listensOnSystemPort(c.Container)
 }
 
@@ -170,16 +170,17 @@ func showsSign(spec *corev1.PodSpec, signs []string) bool {
 	if len(signs) == 0 {
 		return false
 	}
-	var texts, whole []string
+	// A sign matches a word within texts. A number or NAME=VALUE has to equal an entry of exact.
+	var texts, exact []string
 	for _, c := range containersOf(spec) {
 		line := strings.ToLower(strings.Join(slices.Concat(c.Command, c.Args), " "))
 		texts = append(texts, c.Name, path.Base(c.Image), noSigns.ReplaceAllString(line, " "))
 		for _, p := range c.Ports {
 			texts = append(texts, p.Name)
-			whole = append(whole, strconv.Itoa(int(p.ContainerPort)))
+			exact = append(exact, strconv.Itoa(int(p.ContainerPort)))
 		}
 		for _, e := range c.Env {
-			whole = append(whole, strings.ToLower(e.Name+"="+e.Value))
+			exact = append(exact, strings.ToLower(e.Name+"="+e.Value))
 			if !slices.Contains([]string{"no", "off", "false"}, strings.ToLower(e.Value)) {
 				texts = append(texts, e.Name)
 			}
@@ -189,7 +190,7 @@ func showsSign(spec *corev1.PodSpec, signs []string) bool {
 	return slices.ContainsFunc(signs, func(sign string) bool {
 		sign = strings.ToLower(sign)
 		if len(wordsOf(sign)) == 0 || strings.Contains(sign, "=") {
-			return slices.Contains(whole, sign)
+			return slices.Contains(exact, sign)
 		}
 		return regexp.MustCompile(`(^|[^a-z])` + regexp.QuoteMeta(sign) + `($|[^a-z])`).MatchString(all) // mongos is not in mongosh
 	})
@@ -227,13 +228,13 @@ func (h *Hints) LooseCA(spec *corev1.PodSpec) *FileCA {
 	}
 	for _, t := range h.TLS {
 		for _, c := range containersOf(spec) {
-			_, serves := c.valueOf(t.Cert)
-			ca, named := c.valueOf(t.CA)
-			// A bare flag may stand in a branch of a script that is not taken, so it needs its CA.
-			bare := strings.HasPrefix(string(t.If), "--") && !strings.Contains(string(t.If), "=")
-			switchedOn := c.isOn(t.If) && (named || !bare)
+			_, hasCert := c.valueOf(t.Cert)
+			ca, hasCA := c.valueOf(t.CA)
+			// A flag without a value may be in a branch of a script that is not taken, so it counts only together with a CA.
+			isBareFlag := strings.HasPrefix(string(t.If), "--") && !strings.Contains(string(t.If), "=")
+			switchedOn := c.isOn(t.If) && (hasCA || !isBareFlag)
 			hasNoSwitch := t.If == "" && t.Cert != ""
-			hasCertificates := named || (serves && !c.isHelper())
+			hasCertificates := hasCA || (hasCert && !c.isHelper())
 			if switchedOn || (hasNoSwitch && hasCertificates) {
 				return &FileCA{Path: ca.Text}
 			}

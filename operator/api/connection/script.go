@@ -19,15 +19,15 @@ const (
 // script reads a container's shell script. Nothing is run.
 type script struct {
 	container
-	// assigned are the variables that the script sets, so that the pod's spec does not tell their value.
+	// assigned are the variables that the script sets, so the pod's spec does not show their values.
 	assigned map[string]bool
-	// parsed counts against maxParsedBytes.
+	// parsed is the size of all scripts that were examined so far. maxParsedBytes limits it.
 	parsed int
 }
 
 // findFlagInScript returns a flag's value in the first command or array that has it, else in a string. Within a command the last one counts.
-// Of a script with a syntax error, what comes before the error is read.
-func (s *script) findFlagInScript(name, source string, quoting int) (value setting, there bool) {
+// It reads a script with a syntax error up to that error. nestingLeft is how many levels of scripts within strings it may still follow.
+func (s *script) findFlagInScript(name, source string, nestingLeft int) (value setting, there bool) {
 	s.parsed += len(source)
 	if len(source) > maxScriptBytes || !strings.Contains(source, name) {
 		return setting{}, false
@@ -35,38 +35,38 @@ func (s *script) findFlagInScript(name, source string, quoting int) (value setti
 	source = unescapeKubernetes.Replace(source)
 	words, next := s.parse(source)
 	for _, w := range words {
-		value, there = s.flagAt(name, w, next[w], source, quoting)
+		value, there = s.flagAt(name, w, next[w], source, nestingLeft)
 		if !there {
 			continue
 		}
 		for later := next[w]; later != nil; later = next[later] {
-			if laterValue, ok := s.flagAt(name, later, next[later], source, quoting); ok {
+			if laterValue, ok := s.flagAt(name, later, next[later], source, nestingLeft); ok {
 				value = laterValue
 			}
 		}
 		return value, true
 	}
 	for _, w := range words {
-		if there || quoting == 0 || s.parsed >= maxParsedBytes {
+		if there || nestingLeft == 0 || s.parsed >= maxParsedBytes {
 			break
 		}
 		if text, tail := splitLiteralPrefix(w); hasLiteral(text, tail, name) {
-			value, there = s.findFlagInScript(name, unescape.Replace(sourceText(text, tail, source)), quoting-1)
+			value, there = s.findFlagInScript(name, unescape.Replace(sourceText(text, tail, source)), nestingLeft-1)
 		}
 	}
 	return value, there
 }
 
 // flagAt returns the flag's value if the word is `name=VALUE`, or is `name` with the value in the following word, which may be nil.
-// While quoting is left, a word with further flags after the = is a nested script, and not a value.
-func (s *script) flagAt(name string, word, following *syntax.Word, source string, quoting int) (value setting, there bool) {
+// Unless nestingLeft is 0, a word with further flags after the = is a nested script, and not a value.
+func (s *script) flagAt(name string, word, following *syntax.Word, source string, nestingLeft int) (value setting, there bool) {
 	text, tail := splitLiteralPrefix(word)
 	if text == name && len(tail) == 0 {
 		text, tail = splitLiteralPrefix(following)
 		return s.resolveWord(text, tail, source), true
 	}
 	after, hasPrefix := strings.CutPrefix(text, name+"=")
-	isNestedScript := quoting != 0 && strings.Contains(after, " --")
+	isNestedScript := nestingLeft != 0 && strings.Contains(after, " --")
 	if !hasPrefix || isNestedScript {
 		return setting{}, false
 	}

@@ -114,8 +114,8 @@ func portNumber(c *corev1.Container, port intstr.IntOrString) int {
 	return port.IntValue()
 }
 
-// MountedCAs returns the keys of mounted Secrets that may have the CA of a pod that speaks TLS. A place that the hints name wins,
-// whatever its switch says. Otherwise variables and files count by their names, and a client should trust all that exist.
+// MountedCAs returns the keys of mounted Secrets that may have the CA of a pod that speaks TLS. If a source in Hints.TLS has a CA, it returns
+// only that one, and ignores TLS.If. Otherwise it picks variables and files by their names, and a client should trust all that exist.
 func (h *Hints) MountedCAs(spec *corev1.PodSpec) []Value {
 	servers := slices.DeleteFunc(containersOf(spec), container.isHelper)
 	for _, t := range h.TLS {

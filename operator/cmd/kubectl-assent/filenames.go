@@ -52,11 +52,11 @@ func (f filenames) readObjects(ctx context.Context, stdin io.Reader, kinds []sch
 			return nil, fmt.Errorf("-f %s: %w", name, err)
 		}
 		for _, file := range files {
-			sets, err := readManifests(ctx, file, stdin, kinds)
+			objects, err := readManifests(ctx, file, stdin, kinds)
 			if err != nil {
 				return nil, fmt.Errorf("-f %s: %w", file, err)
 			}
-			all = append(all, sets...)
+			all = append(all, objects...)
 		}
 	}
 	return all, nil

@@ -235,13 +235,13 @@ func (g *guardRun) printFirstFacts(cmd *cobra.Command, applications []scan.Appli
 		r := &report.Reporter{Cluster: &snapshot.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.userShell(cmd), Now: g.clock.Now()}
 		extendsKnownSystem := a.Plan.Create != nil && a.System != ""
 		asksMembers := systems.Named(a.Plan.Policy) != nil || extendsKnownSystem
-		begun := report.NewGuard{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asksMembers}
+		newGuard := report.NewGuard{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asksMembers}
 		if a.Plan.Group != "" {
 			ready := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !p.Ready })
-			begun.Sets = []string{a.Plan.Group}
-			begun.ReadyPods = int32(len(ready))
+			newGuard.Sets = []string{a.Plan.Group}
+			newGuard.ReadyPods = int32(len(ready))
 		}
-		text := screen.FirstFacts(r.FirstFacts(cmd.Context(), begun, g.wait), screen.Style{})
+		text := screen.FirstFacts(r.FirstFacts(cmd.Context(), newGuard, g.wait), screen.Style{})
 		if len(applications) > 1 {
 			text = a.Name + ":\n" + text
 		}

@@ -37,11 +37,11 @@ func (p *plugin) statusCommand() *cobra.Command {
 			return reporter
 		}
 		if trial {
-			made, err := newReporter().Trial(ctx)
+			trialReport, err := newReporter().Trial(ctx)
 			if err != nil {
 				return err
 			}
-			return printReport(r, made, report.Done, screen.Trial)
+			return printReport(r, trialReport, report.Done, screen.Trial)
 		}
 		read := func(ctx context.Context) (*report.Status, error) {
 			name := ""

@@ -18,7 +18,7 @@ func (p *plugin) suspendCommand() *cobra.Command {
 		Long: short + ".\n\nIt needs a cluster admin, and works while the operator and the ACM are down. Waiting rollouts, scale-ins and drains\n" +
 			"continue at once, without their policies. PVCs and LiStatefulSets stay protected.",
 		Example: "  kubectl assent suspend --dry-run\n  kubectl assent suspend",
-		Args:    wholeCluster("to hold back one set, use: kubectl assent pause db"),
+		Args:    noSetOrNamespace("to hold back one set, use: kubectl assent pause db"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return p.editCluster(cmd, change.Editor.Suspend) },
 	}
 	cmd.Flags().Bool("dry-run", false, dryRunUsage)
@@ -30,7 +30,7 @@ func (p *plugin) withOptionalSet(cmd *cobra.Command) *cobra.Command {
 	runForSet := cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return wholeCluster("to end a pause, name the set, as in: kubectl assent resume db")(cmd, args)
+			return noSetOrNamespace("to end a pause, name the set, as in: kubectl assent resume db")(cmd, args)
 		}
 		return oneSet(cmd, args)
 	}
@@ -43,8 +43,8 @@ func (p *plugin) withOptionalSet(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// wholeCluster rejects a set and a namespace: a user who names one does not expect the whole cluster to change.
-func wholeCluster(instead string) cobra.PositionalArgs {
+// noSetOrNamespace rejects a set and a namespace: a user who names one does not expect the whole cluster to change.
+func noSetOrNamespace(instead string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 || cmd.Flags().Changed("namespace") {
 			return fmt.Errorf("a suspension is for the whole cluster, so give no name and no -n; %s", instead)

@@ -86,16 +86,16 @@ func (t *trialRun) printResult(namespace, name, happened string, err error) {
 	t.printLine("%s/%s %s", namespace, name, happened)
 }
 
-// commandLine returns a command of the plugin for the same applications as this run. all is that command's flag for a whole namespace, if it
-// needs one.
-func (t *trialRun) commandLine(name string, all []string, flags ...string) string {
+// commandLine returns a command of the plugin for the same applications as this run. scope has that command's flag for a whole namespace, if it
+// needs one. If this run has -A, that flag replaces scope.
+func (t *trialRun) commandLine(name string, scope []string, flags ...string) string {
 	namespace := t.conn.namespace
 	if t.allNamespaces {
 		namespace = ""
-		all = []string{"-A"}
+		scope = []string{"-A"}
 	}
 	shell := t.userShell(t.cmd)
-	return shell.Kubectl(namespace, slices.Concat([]string{"assent", name}, all, flags, shell.ACMFlags)...)
+	return shell.Kubectl(namespace, slices.Concat([]string{"assent", name}, scope, flags, shell.ACMFlags)...)
 }
 
 func (t *trialRun) guardCommandLine(flags ...string) string {
@@ -172,31 +172,31 @@ func (t *trialRun) printMissing(lacks []string) {
 func (t *trialRun) printNextSteps(ctx context.Context) {
 	var last *report.Trial
 	t.waitOrWarn(ctx, "the ACM has not answered about all applications", func(ctx context.Context) (bool, error) {
-		read, err := t.readReport(ctx)
+		trial, err := t.readReport(ctx)
 		if err != nil {
 			return false, err
 		}
-		last = read
+		last = trial
 		return last.Count(report.MembersUnknown) == 0, nil
 	})
-	holds := "The trial holds nothing"
+	whatIsHeld := "The trial holds nothing"
 	if last != nil {
 		t.printLine("%s", screen.TrialVisibility(last))
 		if slices.ContainsFunc(last.Policies, func(p v1alpha1.Policy) bool { return p.Status.Floor != "" }) {
-			holds = "The ACM has a floor, so that floor, the cap and an outage of Assent hold steps. The trial holds nothing else"
+			whatIsHeld = "The ACM has a floor, so that floor, the cap and an outage of Assent hold steps. The trial holds nothing else"
 		}
 	}
 	t.printLine("%s, and no pod restarts.\n  To see what would be held: %s\n  To enforce the trial: %s\n  To end it: %s",
-		holds, t.commandLine("status", nil, "--trial"), t.guardCommandLine(), t.guardCommandLine("--off"))
+		whatIsHeld, t.commandLine("status", nil, "--trial"), t.guardCommandLine(), t.guardCommandLine("--off"))
 }
 
 // enforceTrial switches to mode Enforce each Policy of the trial whose members the ACM sees, or prints the Policies as they would be.
 func (t *trialRun) enforceTrial(ctx context.Context) error {
-	read, err := t.readReport(ctx)
+	trial, err := t.readReport(ctx)
 	if err != nil {
 		return err
 	}
-	if t.print && len(change.TrialManifests(read.Policies)) == 0 {
+	if t.print && len(change.TrialManifests(trial.Policies)) == 0 {
 		return fmt.Errorf("the cluster has no Policy of a trial here, so nothing is printed; apply the output of: %s", t.guardCommandLine("--observe", "--print"))
 	}
 	permanentHolds, err := t.readPermanentHolds(ctx)
@@ -205,15 +205,15 @@ func (t *trialRun) enforceTrial(ctx context.Context) error {
 	}
 	var changed []changedSets
 	observed := 0
-	for i := range read.Policies {
-		p := &read.Policies[i]
+	for i := range trial.Policies {
+		p := &trial.Policies[i]
 		if p.Spec.Mode != v1alpha1.PolicyObserve {
 			continue
 		}
 		observed++
-		name, sets := applicationsOf(read, p)
+		name, sets := applicationsOf(trial, p)
 		hold := permanentHolds[client.ObjectKeyFromObject(p)]
-		why := change.WhyNotEnforced(read, p, hold)
+		why := change.WhyNotEnforced(trial, p, hold)
 		if why == "" && hold != nil && change.InTrial(p) {
 			t.printLine("Warning: %s/%s: %s", p.Namespace, name, hold.Text)
 		}
@@ -234,9 +234,9 @@ func (t *trialRun) enforceTrial(ctx context.Context) error {
 			}
 		}
 	}
-	t.printMissing(read.Lacks)
+	t.printMissing(trial.Lacks)
 	if t.print {
-		return t.printPolicies(change.TrialManifests(read.Policies))
+		return t.printPolicies(change.TrialManifests(trial.Policies))
 	}
 	if observed == 0 {
 		t.printLine("No trial runs here, so nothing is changed. To start one: %s", t.guardCommandLine("--observe"))
@@ -267,20 +267,20 @@ func (t *trialRun) readPermanentHolds(ctx context.Context) (map[client.ObjectKey
 
 // endTrial deletes the Policies of the trial, except those that were enforced, edited, or named by a set.
 func (t *trialRun) endTrial(ctx context.Context) error {
-	read, err := t.readReport(ctx)
+	trial, err := t.readReport(ctx)
 	if err != nil {
 		return err
 	}
 	var changed []changedSets
-	for i := range read.Policies {
-		p := &read.Policies[i]
+	for i := range trial.Policies {
+		p := &trial.Policies[i]
 		if p.Labels[v1alpha1.LabelTrial] == "" {
 			continue
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		name, sets := applicationsOf(read, p)
+		name, sets := applicationsOf(trial, p)
 		whyItStays := "it has been enforced"
 		var err error
 		if change.InTrial(p) {
@@ -296,17 +296,17 @@ func (t *trialRun) endTrial(ctx context.Context) error {
 			changed = append(changed, changedSets{p.Namespace, sets})
 		}
 	}
-	t.printMissing(read.Lacks)
+	t.printMissing(trial.Lacks)
 	t.awaitSets(ctx, "the operator has not removed its labels from all pods and PVCs", changed, t.editor.IsReleased)
 	t.printLine("Policies deleted: %d. No pod restarts.", len(changed))
 	return nil
 }
 
 // applicationsOf returns the joined names of the applications of a Policy in mode Observe, and their sets.
-func applicationsOf(read *report.Trial, p *v1alpha1.Policy) (name string, sets []string) {
+func applicationsOf(trial *report.Trial, p *v1alpha1.Policy) (name string, sets []string) {
 	var names []string
-	for i := range read.Applications {
-		a := &read.Applications[i]
+	for i := range trial.Applications {
+		a := &trial.Applications[i]
 		if a.Namespace == p.Namespace && a.Policy == p.Name {
 			names = append(names, a.Name)
 			sets = append(sets, a.Sets...)
@@ -330,6 +330,7 @@ func (t *trialRun) awaitSets(ctx context.Context, notYet string, pending []chang
 }
 
 // waitOrWarn polls done for as long as --wait allows. It prints a warning instead of failing, since the edits are already made.
+// notYet describes the state in the warning after a timeout. A dry run does not wait.
 func (g *guardRun) waitOrWarn(ctx context.Context, notYet string, done wait.ConditionWithContextFunc) {
 	if g.dryRun || g.wait == 0 {
 		return

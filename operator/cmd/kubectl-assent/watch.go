@@ -22,7 +22,7 @@ const (
 // output can say so.
 func (r *reportRun) watchStatus(ctx context.Context, status *report.Status, read func(context.Context) (*report.Status, error), untilDone bool) error {
 	shown := ""
-	last := status
+	lastRead := status
 	pause := minWatchDelay
 	for {
 		if err := r.drawStatus(status, &shown); err != nil {
@@ -46,16 +46,17 @@ func (r *reportRun) watchStatus(ctx context.Context, status *report.Status, read
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
-			stale := *last
-			stale.Lacks = append(slices.Clone(last.Lacks), fmt.Sprintf("the current status: %v", err))
+			stale := *lastRead
+			stale.Lacks = append(slices.Clone(lastRead.Lacks), fmt.Sprintf("the current status: %v", err))
 			status = &stale
 		default:
-			status, last = next, next
+			status, lastRead = next, next
 		}
 	}
 }
 
-// drawStatus redraws a terminal. To any other output it appends the status, unless only times differ from the one in shown.
+// drawStatus redraws a terminal. To any other output it appends the status, unless only the time estimates have changed.
+// shown holds the JSON of the status that was appended last, without those estimates.
 func (r *reportRun) drawStatus(status *report.Status, shown *string) error {
 	text, err := renderReport(r, status, screen.Status)
 	if err != nil {
@@ -67,8 +68,8 @@ func (r *reportRun) drawStatus(status *report.Status, shown *string) error {
 		_, err := io.WriteString(r.out, screen.Frame(text, height))
 		return err
 	}
-	now, err := screen.JSON(withoutEstimates(status))
-	if err != nil || now == *shown {
+	current, err := screen.JSON(withoutEstimates(status))
+	if err != nil || current == *shown {
 		return err
 	}
 	if *shown != "" {
@@ -79,7 +80,7 @@ func (r *reportRun) drawStatus(status *report.Status, shown *string) error {
 			text = "---\n" + text
 		}
 	}
-	*shown = now
+	*shown = current
 	_, err = io.WriteString(r.out, text)
 	return err
 }

@@ -183,7 +183,7 @@ func TestTakeOverRefuses(t *testing.T) {
 		"db-2 is being scaled in":   with("spec: {replicas: 1}"),
 		"db is being deleted":       func(v *view) { v.statefulSet.DeletionTimestamp = &metav1.Time{} },
 		"spec.future: this field would be lost": func(v *view) {
-			v.unknown.Paths, v.written = []string{"spec.future"}, []byte(`{"spec":{"template":{}}}`)
+			v.unknown.Paths, v.specJSON = []string{"spec.future"}, []byte(`{"spec":{"template":{}}}`)
 		},
 		"db-1 runs an older template": func(v *view) { v.pods.Items[0].Labels[appsv1.StatefulSetRevisionLabel] = "r0" },
 		"left from an earlier set":    func(v *view) { add(&v.revisions.Items, "{}") },

@@ -30,8 +30,8 @@ func (giveBack) commandName() string { return commandGiveBack }
 func (giveBack) ownerKinds() (from, to string) { return setKind.Kind, statefulSetKind.Kind }
 
 func (giveBack) oldAndNewOwner(v *view) (from, to client.Object) {
-	to, from = v.existingOwners()
-	return from, to
+	statefulSet, set := v.existingOwners()
+	return set, statefulSet
 }
 
 // deleteOldOwner adds the finalizer, or deletes the set if it has the finalizer already.
@@ -42,8 +42,9 @@ func (giveBack) deleteOldOwner(v *view) write {
 	return deleteWrite(v.set, client.PropagationPolicy(metav1.DeletePropagationBackground))
 }
 
-// handOver first creates the StatefulSet unguarded and with OnDelete, then labels the pods as up to date, and then restores the guard
-// and the update strategy. The StatefulSet controller replaces every pod whose label controller-revision-hash is not status.updateRevision,
+// handOver first releases the objects of the deleted set. It then creates the StatefulSet unguarded and with OnDelete, labels the pods as up to date,
+// and restores the guard and the update strategy.
+// The StatefulSet controller replaces every pod whose label controller-revision-hash is not status.updateRevision,
 // and only that controller can compute the value.
 func (giveBack) handOver(v *view) (step, error) {
 	if v.set != nil {
@@ -75,35 +76,35 @@ func (giveBack) handOver(v *view) (step, error) {
 // releaseFromSet returns the next writes that release the PVCs, Services and pods, and removes the set's finalizer once none is left.
 // The PVCs come first, and the Services select the pods at every moment.
 func releaseFromSet(v *view) step {
-	var pvcs, labels, services, pods []write
+	var releasePVCs, labelPods, releaseServices, releasePods []write
 	for _, c := range v.pvcs.Items {
 		if c.Labels[v1alpha1.LabelSet] == v.name || slices.ContainsFunc(c.OwnerReferences, hasOwnerUID(v.set.UID)) {
-			pvcs = append(pvcs, patchWrites(&c, func(c *corev1.PersistentVolumeClaim) {
+			releasePVCs = append(releasePVCs, patchWrites(&c, func(c *corev1.PersistentVolumeClaim) {
 				releaseObject(c, v.set.UID)
 				c.Labels = mergeMaps(c.Labels, v.journal.StatefulSet.Spec.Selector.MatchLabels)
 			})...)
 		}
 	}
 	for _, s := range ownServices(v) {
-		services = append(services, patchWrites(s, func(s *corev1.Service) { releaseService(v, s) })...)
+		releaseServices = append(releaseServices, patchWrites(s, func(s *corev1.Service) { releaseService(v, s) })...)
 	}
 	for _, s := range v.statefulPods.Items {
 		pod := findByName(v.pods.Items, s.Name)
 		if pod == nil {
 			continue
 		}
-		labels = append(labels, patchWrites(pod, func(p *corev1.Pod) {
+		labelPods = append(labelPods, patchWrites(pod, func(p *corev1.Pod) {
 			p.Labels = mergeMaps(v.journal.StatefulSet.Spec.Template.Labels, p.Labels)
 			p.Labels[appsv1.StatefulSetPodNameLabel] = p.Name
 			p.Labels[appsv1.PodIndexLabel] = strconv.Itoa(int(s.Spec.Index))
 		})...)
-		pods = append(pods, patchWrites(pod, func(p *corev1.Pod) {
+		releasePods = append(releasePods, patchWrites(pod, func(p *corev1.Pod) {
 			releaseObject(p, s.UID)
 			delete(p.Labels, appsv1.StatefulSetRevisionLabel)
 			p.Annotations = usersAnnotations(p.Annotations)
 		})...)
 	}
-	for _, writes := range [][]write{append(pvcs, labels...), append(services, pods...), withoutFinalizer(v.set)} {
+	for _, writes := range [][]write{append(releasePVCs, labelPods...), append(releaseServices, releasePods...), removeFinalizerWrites(v.set)} {
 		if len(writes) > 0 {
 			return step{writes: writes}
 		}
@@ -121,7 +122,7 @@ func hasOwnerUID(owner types.UID) func(metav1.OwnerReference) bool {
 	return func(o metav1.OwnerReference) bool { return o.UID == owner }
 }
 
-func withoutFinalizer(set *v1alpha1.LiStatefulSet) []write {
+func removeFinalizerWrites(set *v1alpha1.LiStatefulSet) []write {
 	if set == nil {
 		return nil
 	}
@@ -139,7 +140,7 @@ func markUpToDate(v *view) step {
 		return waiting
 	}
 	var s step
-	var current int32
+	var labeled int32
 	for _, pod := range v.pods.Items {
 		if pod.DeletionTimestamp != nil || !selectorMatches(v.statefulSet.Spec.Selector, pod.Labels) {
 			continue
@@ -148,10 +149,10 @@ func markUpToDate(v *view) step {
 		case "":
 			s.writes = append(s.writes, patchWrites(&pod, func(p *corev1.Pod) { p.Labels[appsv1.StatefulSetRevisionLabel] = status.CurrentRevision })...)
 		case status.CurrentRevision:
-			current++
+			labeled++
 		}
 	}
-	if len(s.writes) == 0 && status.CurrentReplicas < current {
+	if len(s.writes) == 0 && status.CurrentReplicas < labeled {
 		return waiting
 	}
 	return s

@@ -18,7 +18,7 @@ const journalKey = "journal.json"
 // journal is what a move must know after the old owner is gone.
 type journal struct {
 	Command string `json:"command"`
-	// From is the old owner.
+	// From is the UID of the old owner.
 	From types.UID `json:"from"`
 	// The new owner is either Set or StatefulSet.
 	Set         *v1alpha1.LiStatefulSet `json:"set,omitempty"`
@@ -30,7 +30,7 @@ type journal struct {
 	PVCs map[string]int32 `json:"claims,omitempty"`
 	// History names the old StatefulSet's ControllerRevisions, which the garbage collector would leave behind.
 	History []string `json:"history,omitempty"`
-	// TakenDownAt is what its guard knew of each pod. Policies that limit the pace read it.
+	// TakenDownAt has, by pod name, spec.takenDownAt of the guard's StatefulPods. Policies that limit the pace read it.
 	TakenDownAt map[string][]metav1.MicroTime `json:"takenDownAt,omitempty"`
 }
 

@@ -26,11 +26,11 @@ type origin struct {
 	Selector *metav1.LabelSelector `json:"selector"`
 	// PVCLabels are the label keys that each PVC template got from the selector.
 	PVCLabels map[string][]string `json:"claimLabels,omitempty"`
-	// NoService: serviceName was empty.
+	// NoService is true if serviceName was empty.
 	NoService bool `json:"noService,omitempty"`
-	// OnDelete was the update strategy.
+	// OnDelete is true if the update strategy was OnDelete.
 	OnDelete bool `json:"onDelete,omitempty"`
-	// Rolling was the update strategy, if that was of the type RollingUpdate.
+	// Rolling is the update strategy, if that was of the type RollingUpdate.
 	Rolling *appsv1.StatefulSetUpdateStrategy `json:"rolling,omitempty"`
 	// PVCs has, for each PVC template, the labels that the selector overwrote, and other metadata such as a namespace.
 	PVCs map[string]metav1.ObjectMeta `json:"claims,omitempty"`
@@ -38,8 +38,8 @@ type origin struct {
 	Template lostOfTemplate `json:"template,omitzero"`
 }
 
-// lostOfTemplate is what a StatefulSet ignores in its pod template, or what the operator reserves. Without it, the first manifest
-// would replace every pod.
+// lostOfTemplate is what a StatefulSet ignores in its pod template, or what the operator reserves. Without it, applying the original
+// manifest after give-back would replace every pod.
 type lostOfTemplate struct {
 	Hostname    string            `json:"hostname,omitempty"`
 	Subdomain   string            `json:"subdomain,omitempty"`

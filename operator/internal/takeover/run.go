@@ -52,7 +52,7 @@ type direction interface {
 	handOver(*view) (step, error)
 }
 
-// step is either writes that need no new read between them, or what the move waits for.
+// step has either writes that need no new read between them, or a description of what the move waits for.
 type step struct {
 	writes   []write
 	waitsFor string
@@ -62,7 +62,7 @@ type step struct {
 type move struct {
 	Options
 	direction
-	// begun: the cluster may have a journal.
+	// begun is true while the cluster may have a journal. An error then tells the user to run the command again.
 	begun    bool
 	waitsFor string
 	printed  map[string]bool
@@ -153,7 +153,7 @@ func (m *move) rollBack(ctx context.Context, v *view) error {
 	if v.journal == nil || m.DryRun {
 		return nil
 	}
-	return m.applyWrites(ctx, append(withoutFinalizer(v.set), deleteWrite(v.journalConfigMap)))
+	return m.applyWrites(ctx, append(removeFinalizerWrites(v.set), deleteWrite(v.journalConfigMap)))
 }
 
 // dryRunNewOwner adds a refusal if the API server would reject the new owner. It uses a generated name, because the real one is not free yet.

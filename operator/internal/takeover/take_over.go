@@ -35,6 +35,7 @@ func (takeOver) deleteOldOwner(v *view) write {
 // handOver deletes the stand-in, gives PVCs and pods to new StatefulPods, creates the set, and at last deletes the old ControllerRevisions.
 func (t takeOver) handOver(v *view) (step, error) {
 	set := v.journal.Set
+	hasOwner := func(o client.Object) bool { return len(o.GetOwnerReferences()) > 0 }
 	switch {
 	case t.policy != "" && t.policy != set.Spec.Policy:
 		return step{}, fmt.Errorf("--policy: the take-over began with %s; finish it with that, then edit spec.policy", set.Spec.Policy)
@@ -42,7 +43,7 @@ func (t takeOver) handOver(v *view) (step, error) {
 		return step{waitsFor: "Kubernetes to delete the StatefulSet and leave its pods"}, nil
 	case v.standIn != nil:
 		return step{writes: []write{deleteWrite(v.standIn)}}, nil
-	case v.set == nil && slices.ContainsFunc(v.operatorObjects(), func(o client.Object) bool { return len(o.GetOwnerReferences()) > 0 }):
+	case v.set == nil && slices.ContainsFunc(v.operatorObjects(), hasOwner): // the objects of this move have no owner until the set exists
 		return step{waitsFor: "Kubernetes to collect the guard's objects"}, nil
 	}
 	canonical, err := listatefulset.Canonical(set.Spec.Template.Raw)
@@ -59,11 +60,11 @@ func (t takeOver) handOver(v *view) (step, error) {
 		applied, err := asApplied(v, set)
 		return step{writes: []write{createWrite(applied)}}, err
 	}
-	if !hasAllPods(v) {
+	if !adoptedAllPods(v) {
 		return step{waitsFor: "the operator to adopt the pods (see kubectl get lss " + v.name + ")"}, nil
 	}
 	var s step
-	for _, h := range v.history.Items {
+	for _, h := range v.controllerRevisions.Items {
 		if slices.Contains(v.journal.History, h.Name) && len(h.OwnerReferences) == 0 {
 			s.writes = append(s.writes, deleteWrite(&h))
 		}
@@ -156,8 +157,8 @@ func markEverAvailable(s *v1alpha1.StatefulPod) write {
 	}}
 }
 
-// hasAllPods reports whether the set has adopted all StatefulPods, and the operator has seen their Pods.
-func hasAllPods(v *view) bool {
+// adoptedAllPods reports whether the set has adopted all StatefulPods, and the operator has seen their Pods.
+func adoptedAllPods(v *view) bool {
 	for _, s := range v.statefulPods.Items {
 		pod := findByName(v.pods.Items, s.Name)
 		podNotSeenYet := pod != nil && s.Status.PodUID != string(pod.UID)

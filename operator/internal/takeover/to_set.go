@@ -35,7 +35,7 @@ func (t takeOver) toJournal(v *view, r *report) (*journal, error) {
 		return nil, err
 	}
 	set.Spec.ACM = cmp.Or(set.Spec.ACM, acm)
-	if err := takeUnknown(v, set, r); err != nil {
+	if err := copyUnknownToSet(v, set, r); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
 	}
 	if v.standIn != nil && v.standIn.Labels[v1alpha1.LabelGuard] == string(v1alpha1.HoldPartial) {
@@ -46,7 +46,7 @@ func (t takeOver) toJournal(v *view, r *report) (*journal, error) {
 	checkStatefulSetPods(v, set, r)
 	avoidSecondPDB(v, set, r)
 	j := &journal{Command: commandTakeOver, From: old.UID, Set: set, PVCs: pvcIndices(v), TakenDownAt: map[string][]metav1.MicroTime{}}
-	for _, h := range v.history.Items {
+	for _, h := range v.controllerRevisions.Items {
 		if metav1.IsControlledBy(&h, old) {
 			j.History = append(j.History, h.Name)
 		}
@@ -66,16 +66,16 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 		Replicas: s.Replicas, ServiceName: s.ServiceName, PodManagementPolicy: s.PodManagementPolicy,
 		MinReadySeconds: s.MinReadySeconds, RevisionHistoryLimit: s.RevisionHistoryLimit, Identity: v1alpha1.IdentityIndex,
 	}}
-	takeOptions(old, policy, &set.Spec, r)
+	copyOptions(old, policy, &set.Spec, r)
 	if s.Ordinals != nil && s.Ordinals.Start > 0 {
 		set.Spec.Ordinals = &v1alpha1.Ordinals{Start: s.Ordinals.Start}
 	}
 	if p := s.PersistentVolumeClaimRetentionPolicy; p != nil {
 		set.Spec.Retention = &v1alpha1.Retention{WhenScaled: v1alpha1.RetentionPolicy(p.WhenScaled), WhenDeleted: v1alpha1.RetentionPolicy(p.WhenDeleted)}
 	}
-	from := toOrigin(s)
-	if from.NoService {
-		set.Spec.ServiceName = old.Name // without one the operator would make a Service, or stall at one that is not headless
+	original := toOrigin(s)
+	if original.NoService {
+		set.Spec.ServiceName = old.Name // without one the operator would create a Service, or stall at one that is not headless
 		r.addNote("There is no serviceName: pods that are created later get the subdomain %s.", old.Name)
 	}
 	// The StatefulSet controller adds the selector's labels to each PVC (getPersistentVolumeClaims).
@@ -84,7 +84,7 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 			Name: c.Name, Labels: mergeMaps(c.Labels, s.Selector.MatchLabels), Annotations: c.Annotations, Spec: c.Spec,
 		})
 	}
-	text, err := json.Marshal(from)
+	text, err := json.Marshal(original)
 	if err != nil {
 		return nil, fmt.Errorf("converting spec.selector: %w", err)
 	}
@@ -96,7 +96,7 @@ func toSet(old *appsv1.StatefulSet, policy string, r *report) (*v1alpha1.LiState
 // toOrigin records what toSet leaves out or overwrites.
 func toOrigin(s *appsv1.StatefulSetSpec) origin {
 	t := &s.Template
-	from := origin{
+	original := origin{
 		Selector: s.Selector, PVCLabels: map[string][]string{}, PVCs: map[string]metav1.ObjectMeta{}, NoService: s.ServiceName == "",
 		OnDelete: s.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType,
 		Template: lostOfTemplate{Hostname: t.Spec.Hostname, Subdomain: t.Spec.Subdomain},
@@ -104,16 +104,16 @@ func toOrigin(s *appsv1.StatefulSetSpec) origin {
 	labels := entriesNotIn(t.Labels, withoutReservedKeys(t.Labels))
 	annotations := entriesNotIn(t.Annotations, usersAnnotations(t.Annotations))
 	if len(labels)+len(annotations) > 0 {
-		from.Template.Labels = labels
-		from.Template.Annotations = annotations
+		original.Template.Labels = labels
+		original.Template.Annotations = annotations
 	}
 	if s.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType {
-		from.Rolling = &s.UpdateStrategy
+		original.Rolling = &s.UpdateStrategy
 	}
 	for _, c := range s.VolumeClaimTemplates {
 		for _, key := range slices.Sorted(maps.Keys(s.Selector.MatchLabels)) {
 			if _, own := c.Labels[key]; !own {
-				from.PVCLabels[c.Name] = append(from.PVCLabels[c.Name], key)
+				original.PVCLabels[c.Name] = append(original.PVCLabels[c.Name], key)
 			}
 		}
 		remaining := c.ObjectMeta
@@ -121,18 +121,18 @@ func toOrigin(s *appsv1.StatefulSetSpec) origin {
 		remaining.Annotations = nil
 		remaining.Labels = entriesNotIn(c.Labels, mergeMaps(c.Labels, s.Selector.MatchLabels))
 		if !equality.Semantic.DeepEqual(remaining, metav1.ObjectMeta{}) {
-			from.PVCs[c.Name] = remaining
+			original.PVCs[c.Name] = remaining
 		}
 	}
-	return from
+	return original
 }
 
-// takeOptions copies the policy, the guard's options and the update strategy into the spec.
-func takeOptions(old *appsv1.StatefulSet, policy string, spec *v1alpha1.LiStatefulSetSpec, r *report) {
+// copyOptions copies the policy, the guard's options and the update strategy into the spec.
+func copyOptions(old *appsv1.StatefulSet, policy string, spec *v1alpha1.LiStatefulSetSpec, r *report) {
 	policy = cmp.Or(policy, old.Labels[v1alpha1.LabelPolicy])
 	if policy == "" {
 		r.addRefusal("it has no label %s; name the policy with --policy (default looks at pods only)", v1alpha1.LabelPolicy)
-		policy = "default" // so that the other checks do not say it again
+		policy = "default" // so that the other checks do not repeat the refusal
 	}
 	options := old.ObjectMeta.DeepCopy()
 	metav1.SetMetaDataLabel(options, v1alpha1.LabelPolicy, policy)

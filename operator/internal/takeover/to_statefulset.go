@@ -30,40 +30,40 @@ func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	var from origin
+	var original origin
 	if text := set.Annotations[annotationOrigin]; text != "" {
-		if err := json.Unmarshal([]byte(text), &from); err != nil {
+		if err := json.Unmarshal([]byte(text), &original); err != nil {
 			return nil, fmt.Errorf("metadata.annotations[%s]: %w; undo the edit or remove the annotation", annotationOrigin, err)
 		}
 	}
-	next := toStatefulSet(v, template.Decoded.DeepCopy(), from, r)
-	keepVariables(set, &next.Spec.Template.Spec, from, r)
+	next := toStatefulSet(v, template.Decoded.DeepCopy(), original, r)
+	keepVariables(set, &next.Spec.Template.Spec, original, r)
 	checkOldOwner(v, set, r)
 	checkSet(set, template, r)
 	checkSetPods(v, next, r)
 	j := &journal{Command: commandGiveBack, From: set.UID, StatefulSet: next}
-	if err := giveUnknown(v, template, j); err != nil {
+	if err := recordUnknownOfSet(v, template, j); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
 	}
 	return j, noteLostFields(set, next, r)
 }
 
 // toStatefulSet returns the StatefulSet that creates the same pods and PVCs as the set.
-func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *appsv1.StatefulSet {
+func toStatefulSet(v *view, t *corev1.PodTemplateSpec, original origin, r *report) *appsv1.StatefulSet {
 	s := v.set.Spec.DeepCopy()
 	next := &appsv1.StatefulSet{ObjectMeta: inheritedMetadata(v.set), Spec: appsv1.StatefulSetSpec{
-		Replicas: s.Replicas, Selector: from.Selector, Template: *t, ServiceName: cmp.Or(t.Spec.Subdomain, v.set.GoverningService()),
+		Replicas: s.Replicas, Selector: original.Selector, Template: *t, ServiceName: cmp.Or(t.Spec.Subdomain, v.set.GoverningService()),
 		PodManagementPolicy: cmp.Or(s.PodManagementPolicy, appsv1.ParallelPodManagement),
 		UpdateStrategy:      appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType},
 		MinReadySeconds:     s.MinReadySeconds, RevisionHistoryLimit: s.RevisionHistoryLimit,
 	}}
-	if from.NoService {
+	if original.NoService {
 		next.Spec.ServiceName = t.Spec.Subdomain
 	}
 	// Without a partition, a pod that is deleted out of order comes back with the old template (newVersionedStatefulSetPod).
 	next.Spec.UpdateStrategy.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{Partition: new(int32)}
-	next.Spec.UpdateStrategy = ptr.Deref(from.Rolling, next.Spec.UpdateStrategy)
-	if from.OnDelete && s.Paused == v1alpha1.PausedRollout {
+	next.Spec.UpdateStrategy = ptr.Deref(original.Rolling, next.Spec.UpdateStrategy)
+	if original.OnDelete && s.Paused == v1alpha1.PausedRollout {
 		s.Paused = ""
 		next.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
 		r.addNote("spec.paused: Rollout becomes the update strategy OnDelete.")
@@ -77,31 +77,33 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, from origin, r *report) *
 			WhenScaled: appsv1.PersistentVolumeClaimRetentionPolicyType(p.WhenScaled), WhenDeleted: appsv1.PersistentVolumeClaimRetentionPolicyType(p.WhenDeleted),
 		}
 	}
-	name := map[string]string{labelName: v.name}
+	nameLabel := map[string]string{labelName: v.name}
 	services := ownServices(v)
-	if !selectorMatches(from.Selector, t.Labels) {
-		next.Spec.Selector = &metav1.LabelSelector{MatchLabels: name}
-		from.PVCLabels = nil
-		from.PVCs = nil
+	// The set has no original selector if it was never a StatefulSet.
+	needsNewSelector := !selectorMatches(original.Selector, t.Labels)
+	if needsNewSelector {
+		next.Spec.Selector = &metav1.LabelSelector{MatchLabels: nameLabel}
+		original.PVCLabels = nil
+		original.PVCs = nil
 	}
-	if next.Spec.Selector != from.Selector || len(services) > 0 {
-		next.Spec.Template.Labels = mergeMaps(t.Labels, name)
+	if needsNewSelector || len(services) > 0 {
+		next.Spec.Template.Labels = mergeMaps(t.Labels, nameLabel)
 	}
 	for _, service := range services {
 		r.addNote("%s stays, and is yours from now on. It selects the pods by their new label %s.", kindAndName(service), labelName)
 	}
 	for _, c := range s.VolumeClaimTemplates {
-		next.Spec.VolumeClaimTemplates = append(next.Spec.VolumeClaimTemplates, toPVCTemplate(c, from))
+		next.Spec.VolumeClaimTemplates = append(next.Spec.VolumeClaimTemplates, toPVCTemplate(c, original))
 	}
-	from.Template.restoreInto(&next.Spec.Template)
+	original.Template.restoreInto(&next.Spec.Template)
 	return next
 }
 
 // toPVCTemplate undoes what the take-over did to a PVC template. Kubernetes refuses any change of one, so the original manifest
 // can be applied only if the template is exactly as it was.
-func toPVCTemplate(c v1alpha1.VolumeClaimTemplate, from origin) corev1.PersistentVolumeClaim {
-	m := from.PVCs[c.Name]
-	maps.DeleteFunc(c.Labels, func(key, _ string) bool { return slices.Contains(from.PVCLabels[c.Name], key) })
+func toPVCTemplate(c v1alpha1.VolumeClaimTemplate, original origin) corev1.PersistentVolumeClaim {
+	m := original.PVCs[c.Name]
+	maps.DeleteFunc(c.Labels, func(key, _ string) bool { return slices.Contains(original.PVCLabels[c.Name], key) })
 	m.Name = c.Name
 	m.Labels = mergeIfAny(c.Labels, m.Labels)
 	m.Annotations = c.Annotations
@@ -132,12 +134,13 @@ func lowestIndex(v *view) int32 {
 }
 
 // keepVariables writes into the template the environment variables that the operator gave each container. A script in the image may
-// read any of them. Only a set that began as a StatefulSet keeps just those that its template names.
-func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, from origin, r *report) {
+// read any of them, so it writes all. For a set that began as a StatefulSet, it writes only those that the template mentions.
+func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, original origin, r *report) {
 	field := func(path string) *corev1.EnvVarSource {
 		return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: path}}
 	}
 	label := func(key string) *corev1.EnvVarSource { return field("metadata.labels['" + key + "']") }
+	beganAsStatefulSet := original.Selector != nil
 	env := slices.DeleteFunc([]corev1.EnvVar{
 		{Name: statefulpod.EnvIndex, ValueFrom: label(appsv1.PodIndexLabel)},
 		{Name: statefulpod.EnvIncarnation, Value: "0"},
@@ -147,7 +150,7 @@ func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, from origi
 		{Name: statefulpod.EnvZone, ValueFrom: label(corev1.LabelTopologyZone)},
 		{Name: statefulpod.EnvNode, ValueFrom: field("spec.nodeName")},
 	}, func(e corev1.EnvVar) bool {
-		return from.Selector != nil && !strings.Contains(string(set.Spec.Template.Raw), e.Name)
+		return beganAsStatefulSet && !strings.Contains(string(set.Spec.Template.Raw), e.Name)
 	})
 	if len(env) > 0 {
 		statefulpod.AddEnv(env, spec)
@@ -177,11 +180,11 @@ func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) 
 			r.addRefusal("%s", c.text)
 		}
 	}
-	// The guard writes needs too, and the mark of maintenance is on Nodes.
-	seen := map[string]bool{v1alpha1.AnnotationNeeds: true, v1alpha1.AnnotationMaintenance: true}
+	// Two names are allowed: the operator writes the needs on a guarded StatefulSet's pods too, and the maintenance mark is on Nodes.
+	skip := map[string]bool{v1alpha1.AnnotationNeeds: true, v1alpha1.AnnotationMaintenance: true}
 	for _, match := range reservedName.FindAllStringSubmatch(string(t.Canonical), -1) {
-		if name := match[1]; !seen[name] {
-			seen[name] = true
+		if name := match[1]; !skip[name] {
+			skip[name] = true
 			r.addRefusal("spec.template: it uses %s, but a StatefulSet's pods start without the operator's labels and approval parameters; "+
 				"use a label or value of your own", name)
 		}
@@ -234,8 +237,9 @@ func checkSetPod(pod *corev1.Pod, revision string, next *appsv1.StatefulSet, r *
 	} else if !selectorMatches(next.Spec.Selector, mergeMaps(next.Spec.Template.Labels, pod.Labels)) {
 		r.addRefusal("pod %s would not match the selector %s; give it the template's labels again", pod.Name, metav1.FormatLabelSelector(next.Spec.Selector))
 	}
-	if now := pod.Spec.Subdomain; now != "" && next.Spec.ServiceName != "" && now != next.Spec.ServiceName {
-		r.addRefusal("pod %s is known under Service %s, and would come back under %s; remove spec.template.spec.subdomain", pod.Name, now, next.Spec.ServiceName)
+	if subdomain := pod.Spec.Subdomain; subdomain != "" && next.Spec.ServiceName != "" && subdomain != next.Spec.ServiceName {
+		r.addRefusal("pod %s is known under Service %s, and would come back under %s; remove spec.template.spec.subdomain",
+			pod.Name, subdomain, next.Spec.ServiceName)
 	}
 	if statefulpod.Gated(pod) {
 		r.addRefusal("pod %s has the readiness gate %s, which no controller would set; remove spec.trafficDrain, then restart the pods with spec.restart",
@@ -243,7 +247,8 @@ func checkSetPod(pod *corev1.Pod, revision string, next *appsv1.StatefulSet, r *
 	}
 }
 
-// noteLostFields adds a note for each field of the set that neither the StatefulSet nor its guard has.
+// noteLostFields adds a note for each field of the set that neither the StatefulSet nor its guard has. It finds them by converting the
+// StatefulSet back to a set.
 func noteLostFields(set *v1alpha1.LiStatefulSet, next *appsv1.StatefulSet, r *report) error {
 	back, err := toSet(next, "", &report{})
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 )
 
-// passedOn matches the places in a StatefulSet whose unknown fields a LiStatefulSet can hold.
-var passedOn = regexp.MustCompile(`^spec\.(template\.spec\..+|volumeClaimTemplates\[\d+\]\.spec\.\w+)$`)
+// keptUnknownPath matches the places in a StatefulSet whose unknown fields a LiStatefulSet can hold.
+var keptUnknownPath = regexp.MustCompile(`^spec\.(template\.spec\..+|volumeClaimTemplates\[\d+\]\.spec\.\w+)$`)
 
 // templates are the parts of a StatefulSet that may have unknown fields.
 type templates struct {
@@ -31,9 +31,9 @@ type pvcSpec struct {
 }
 
 // readUnknown finds the unknown fields in the JSON of a StatefulSet's spec.
-func (v *view) readUnknown(written []byte) (err error) {
-	v.written = written
-	v.unknown, err = unknownfields.Decode(written, &appsv1.StatefulSet{})
+func (v *view) readUnknown(specJSON []byte) (err error) {
+	v.specJSON = specJSON
+	v.unknown, err = unknownfields.Decode(specJSON, &appsv1.StatefulSet{})
 	if err != nil {
 		return fmt.Errorf("reading the templates of %s: %w", v.name, err)
 	}
@@ -48,18 +48,18 @@ func (v *view) unknownOf(o client.Object) unknownfields.Fields {
 	return unknownfields.Fields{}
 }
 
-// takeUnknown copies the StatefulSet's unknown fields into the set.
-func takeUnknown(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
+// copyUnknownToSet copies the StatefulSet's unknown fields into the set. It adds a refusal for each one that the set cannot hold.
+func copyUnknownToSet(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
 	if v.unknown.None() {
 		return nil
 	}
 	for _, path := range v.unknown.Paths {
-		if !passedOn.MatchString(path) {
+		if !keptUnknownPath.MatchString(path) {
 			r.addRefusal("%s: this field would be lost; remove it, or use a newer Assent", path)
 		}
 	}
 	var old templates
-	if err := json.Unmarshal(v.written, &old); err != nil {
+	if err := json.Unmarshal(v.specJSON, &old); err != nil {
 		return err
 	}
 	for i, c := range old.Spec.PVCs {
@@ -73,11 +73,11 @@ func takeUnknown(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
 	if err != nil {
 		return err
 	}
-	made := &corev1.PodTemplateSpec{}
-	if err := json.Unmarshal(set.Spec.Template.Raw, made); err != nil {
+	converted := &corev1.PodTemplateSpec{}
+	if err := json.Unmarshal(set.Spec.Template.Raw, converted); err != nil {
 		return err
 	}
-	raw, err := fields.Encode(made)
+	raw, err := fields.Encode(converted)
 	if err != nil {
 		return err
 	}
@@ -85,22 +85,22 @@ func takeUnknown(v *view, set *v1alpha1.LiStatefulSet, r *report) error {
 	return err
 }
 
-// giveUnknown records the set's unknown fields for the StatefulSet, in the view and in the journal.
-func giveUnknown(v *view, template listatefulset.Template, j *journal) error {
+// recordUnknownOfSet records the set's unknown fields for the StatefulSet, in the view and in the journal.
+func recordUnknownOfSet(v *view, template listatefulset.Template, j *journal) error {
 	var next templates
 	next.Spec.Template = template.Canonical
 	for _, c := range v.set.Spec.VolumeClaimTemplates {
 		next.Spec.PVCs = append(next.Spec.PVCs, pvcSpec{json.RawMessage(cmp.Or(c.UnknownSpec, "{}"))})
 	}
-	written, err := json.Marshal(next)
+	specJSON, err := json.Marshal(next)
 	if err != nil {
 		return err
 	}
-	if err := v.readUnknown(written); err != nil {
+	if err := v.readUnknown(specJSON); err != nil {
 		return err
 	}
 	if !v.unknown.None() {
-		j.Templates = written
+		j.Templates = specJSON
 	}
 	return nil
 }

@@ -28,9 +28,10 @@ type view struct {
 	namespace, name string
 
 	statefulSet *appsv1.StatefulSet
-	// unknown are the fields that the StatefulSet has, or is to get, and that its Go type lacks. They are found in written.
+	// unknown are the fields that the StatefulSet has, or is to get, and that its Go type lacks.
 	unknown unknownfields.Fields
-	written []byte
+	// specJSON is the document {"spec": ...} in which those fields were found.
+	specJSON []byte
 	// The LiStatefulSet of the name is either a real set or the guard's stand-in.
 	set, standIn     *v1alpha1.LiStatefulSet
 	journal          *journal
@@ -42,15 +43,15 @@ type view struct {
 	operations   v1alpha1.OperationList
 	statefulPods v1alpha1.StatefulPodList
 
-	// pods have the names of a StatefulSet's pods.
+	// pods are all Pods of the namespace that are named <name>-<index>, whatever owns them.
 	pods corev1.PodList
-	// These are all of the namespace.
-	pvcs            corev1.PersistentVolumeClaimList
-	services        corev1.ServiceList
-	pdbs            policyv1.PodDisruptionBudgetList
-	networkPolicies networkingv1.NetworkPolicyList
-	autoscalers     autoscalingv2.HorizontalPodAutoscalerList
-	history         appsv1.ControllerRevisionList
+	// These lists have all objects of the namespace.
+	pvcs                corev1.PersistentVolumeClaimList
+	services            corev1.ServiceList
+	pdbs                policyv1.PodDisruptionBudgetList
+	networkPolicies     networkingv1.NetworkPolicyList
+	autoscalers         autoscalingv2.HorizontalPodAutoscalerList
+	controllerRevisions appsv1.ControllerRevisionList
 }
 
 // readView reads the objects of a move. It reads the owners first, so that the other objects are at least as new.
@@ -62,7 +63,7 @@ func readView(ctx context.Context, c client.Reader, namespace, name string) (*vi
 		return nil, err
 	}
 	ofSet := []client.ObjectList{&v.revisions, &v.indexes, &v.operations, &v.statefulPods}
-	lists := slices.Concat(ofSet, []client.ObjectList{&v.pods, &v.pvcs, &v.services, &v.pdbs, &v.networkPolicies, &v.autoscalers, &v.history})
+	lists := slices.Concat(ofSet, []client.ObjectList{&v.pods, &v.pvcs, &v.services, &v.pdbs, &v.networkPolicies, &v.autoscalers, &v.controllerRevisions})
 	err := kube.Each(len(lists), len(lists), func(i int) error {
 		if i < len(ofSet) {
 			return c.List(ctx, lists[i], client.InNamespace(namespace), client.MatchingLabels{v1alpha1.LabelSet: name})
@@ -80,8 +81,8 @@ func (v *view) readOwners(ctx context.Context, reads *kube.Reads) (err error) {
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(raw.Object, v.statefulSet); err != nil {
 			return fmt.Errorf("reading StatefulSet %s: %w", v.name, err)
 		}
-		written, err := json.Marshal(map[string]any{"spec": raw.Object["spec"]})
-		if err := errors.Join(err, v.readUnknown(written)); err != nil {
+		specJSON, err := json.Marshal(map[string]any{"spec": raw.Object["spec"]})
+		if err := errors.Join(err, v.readUnknown(specJSON)); err != nil {
 			return err
 		}
 	}

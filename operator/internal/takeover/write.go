@@ -10,7 +10,7 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 )
 
-// write is one call that changes the cluster. It fails with a conflict if the object has changed since it was read.
+// write is one call that changes the cluster. Those of deleteWrite and patchWrites fail with a conflict if the object has changed since it was read.
 type write struct {
 	what string
 	do   func(context.Context, client.Client) error
