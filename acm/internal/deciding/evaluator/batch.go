@@ -17,6 +17,7 @@ import (
 
 // situation is everything that a verdict depends on, except the time.
 type situation struct {
+	// content is the snapshot's Content, and revision is the bundle's.
 	content  uint64
 	revision string
 	state    *decision.State
@@ -100,8 +101,9 @@ type batch struct {
 	timedOut bool
 	// viewsWithout caches the results of factsWithout.
 	viewsWithout map[string]factsView
-	cached       map[decision.Step]*cachedResult
-	deadline     time.Time
+	// cached collects the defers of this request. Those of the previous request are in Evaluator.cached.
+	cached   map[decision.Step]*cachedResult
+	deadline time.Time
 	// lookaheadLeft is how many more steps are evaluated behind a full cap, because the policy lets several pods prepare.
 	lookaheadLeft int
 }
@@ -127,7 +129,7 @@ func (ev *Evaluator) newBatch(ctx context.Context, s *decision.State, p contract
 		cap: decision.NewCapUsage(s.Caps), unchanged: ev.previous.isUnchangedIn(current), viewsWithout: map[string]factsView{},
 		cached: make(map[decision.Step]*cachedResult, len(ev.cached)), deadline: now.Add(ev.timeForBatch(ctx)),
 		inputs: decision.Batch{
-			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options, BacklogPods: ev.unasked.Pods(s.Backlog),
+			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options, BacklogPods: ev.backlogCache.Pods(s.Backlog),
 		},
 	}
 	ev.previous = current
@@ -157,7 +159,8 @@ func (b *batch) decideAll(ctx context.Context) []decision.Decision {
 	return out
 }
 
-// decideInstance returns the decision for one instance. It returns nil for a parked denial that is still valid, which needs no answer.
+// decideInstance returns the decision for one instance. It returns nil for a denied instance, which needs no answer:
+// reopenDenials has already set those with an outdated denial to Waiting.
 func (b *batch) decideInstance(ctx context.Context, i *decision.Instance) *decision.Decision {
 	if i.State == decision.Denied {
 		return nil
@@ -180,8 +183,9 @@ func (b *batch) decideInstance(ctx context.Context, i *decision.Instance) *decis
 			return b.systemDefer(i, fault)
 		}
 	}
-	blocked, first := b.cap.Blocks(i)
-	if blocked != "" && !first && !b.mayPrepare(i) {
+	// The policy is still evaluated for the first step that a cap blocks, so that users see its reasons too.
+	blocked, firstBlocked := b.cap.Blocks(i)
+	if blocked != "" && !firstBlocked && !b.mayPrepare(i) {
 		return b.systemDefer(i, capFull(blocked))
 	}
 	if m, ok := b.Evaluator.cached[i.Step]; ok && b.canRepeatDefer(m, basis.cacheKey()) {
@@ -336,13 +340,13 @@ func (b *batch) factsWithout(unknown []string) factsView {
 		return factsView{b.snapshot, b.view}
 	}
 	key := strings.Join(unknown, ",")
-	if at, ok := b.viewsWithout[key]; ok {
-		return at
+	if cached, ok := b.viewsWithout[key]; ok {
+		return cached
 	}
 	s := b.snapshot.Without(slices.Clone(unknown)...)
-	at := factsView{s, decision.NewView(s, b.view)}
-	b.viewsWithout[key] = at
-	return at
+	visible := factsView{s, decision.NewView(s, b.view)}
+	b.viewsWithout[key] = visible
+	return visible
 }
 
 func capFull(why string) *decision.SystemError {

@@ -53,9 +53,10 @@ type Evaluator struct {
 	observed     observedHistory
 	flight       flightTracker
 	view         *decision.View
-	unasked      decision.BacklogCache
-	cached       map[decision.Step]*cachedResult
-	previous     situation
+	backlogCache decision.BacklogCache
+	// cached has the defers of the previous request, and previous is what they depended on.
+	cached   map[decision.Step]*cachedResult
+	previous situation
 	// round numbers the rounds in which every step is evaluated once. A round takes several requests if they run out of time.
 	round int
 	// timedOut is true if the last request ran out of time.
@@ -68,10 +69,12 @@ type Evaluator struct {
 	answeredFrom *facts.Snapshot
 
 	notifyMu sync.Mutex
+	// deferred is nil unless a change of the facts should notify the watchers.
 	deferred *deferredAnswer
 
 	refuseMu sync.Mutex
-	refused  map[decision.Step]decision.Decision
+	// refused has the last decisions of deferAll, which may run without the turn.
+	refused map[decision.Step]decision.Decision
 }
 
 // New returns an evaluator with empty caches.

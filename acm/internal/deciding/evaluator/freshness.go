@@ -18,7 +18,8 @@ import (
 // The last case is for a step that waited without being requested, as in a paused set. It must not be approved on facts from before the
 // request: a member may have died in between, and nothing else would show that.
 type flightTracker struct {
-	// seen has a text for each step in flight, and for each other trace of a step in the last request.
+	// seen has what the last request showed of past and running steps: each step in flight, each Operation's count of finished
+	// instances, the newest entry of the history, and the digest of the omitted pods.
 	seen map[string]string
 	pods []podState
 	// requested has the stage of each waiting step that takes a pod down, by operation and pod.
@@ -82,11 +83,11 @@ type freshness struct {
 	collectors []string
 	now        time.Time
 	changedAt  time.Time
-	// reported is the highest Pod resourceVersion that the operator has seen.
-	reported uint64
-	// late is a Pod that the operator sees down, and of which this ACM has only an older version; else nil. A restarted watch delivers the
-	// pods in any order, so the highest resourceVersion proves nothing about the other pods.
-	late *decision.PodVersion
+	// operatorVersion is the highest Pod resourceVersion that the operator has seen.
+	operatorVersion uint64
+	// outdatedPod is a Pod that the operator sees down, and of which this ACM has only an older version; else nil. A restarted watch
+	// delivers the pods in any order, so the highest resourceVersion proves nothing about the other pods.
+	outdatedPod *decision.PodVersion
 	// foreignPod is one of the operator's Pods if this ACM sees none of them; else nil.
 	foreignPod *decision.PodVersion
 }
@@ -96,10 +97,10 @@ func newFreshness(m contract.Manifest, s *decision.State, snapshot *facts.Snapsh
 	f.collectors = slices.Sorted(maps.Keys(m.Collectors))
 	for i := range s.Pods {
 		p := &s.Pods[i]
-		f.reported = max(f.reported, facts.Version(p.ResourceVersion))
+		f.operatorVersion = max(f.operatorVersion, facts.Version(p.ResourceVersion))
 		down := !p.Ready || p.WithinMinReady
-		if f.late == nil && down && isOlderVersion(snapshot.Pods().Get(p.Name), p) {
-			f.late = p
+		if f.outdatedPod == nil && down && isOlderVersion(snapshot.Pods().Get(p.Name), p) {
+			f.outdatedPod = p
 		}
 	}
 	return f
@@ -161,14 +162,14 @@ func (f freshness) collectorFault(name string, snapshot *facts.Snapshot, checkBe
 func (f freshness) podsBehindOperator(snapshot *facts.Snapshot) *decision.SystemError {
 	const name = facts.Kubernetes
 	switch {
-	case snapshot.Seen() < f.reported:
-		return newFactsFault(decision.CodeFactsBehind, name, "the operator has seen pods at resourceVersion %d, the ACM at %d", f.reported, snapshot.Seen())
+	case snapshot.Seen() < f.operatorVersion:
+		return newFactsFault(decision.CodeFactsBehind, name, "the operator has seen pods at resourceVersion %d, the ACM at %d", f.operatorVersion, snapshot.Seen())
 	case f.foreignPod != nil:
 		return newFactsFault(decision.CodeFactsBehind, name, "the operator sees pod %s with UID %s, but this ACM sees none of the operator's pods; if this persists, check that both use the same cluster",
 			f.foreignPod.Name, f.foreignPod.UID)
-	case f.late != nil && isOlderVersion(snapshot.Pods().Get(f.late.Name), f.late):
+	case f.outdatedPod != nil && isOlderVersion(snapshot.Pods().Get(f.outdatedPod.Name), f.outdatedPod):
 		return newFactsFault(decision.CodeFactsBehind, name, "the operator has seen pod %s at resourceVersion %s, the ACM at %s",
-			f.late.Name, f.late.ResourceVersion, snapshot.Pods().Get(f.late.Name).ResourceVersion)
+			f.outdatedPod.Name, f.outdatedPod.ResourceVersion, snapshot.Pods().Get(f.outdatedPod.Name).ResourceVersion)
 	}
 	return nil
 }

@@ -13,9 +13,11 @@ const (
 
 // deferredAnswer describes the facts on which the last answer deferred a step.
 type deferredAnswer struct {
+	// content is the snapshot's Content, and faults is its faultSummary.
 	content uint64
-	status  string
-	fresh   *freshness
+	faults  string
+	// fresh is nil if the policy was no longer found.
+	fresh *freshness
 }
 
 // disarmNotification stops notifications while a request is being decided.
@@ -46,7 +48,7 @@ func (ev *Evaluator) armNotification(s *decision.State, a decision.Answer) {
 	if policy, fault := ev.Policies.Policy(s.Application.Policy); fault == nil {
 		fresh := newFreshness(policy.Manifest(), s, ev.answeredFrom, ev.flight.changedAt, ev.Clock.Now())
 		w.fresh = &fresh
-		w.status = fresh.faultSummary(ev.answeredFrom)
+		w.faults = fresh.faultSummary(ev.answeredFrom)
 	}
 	ev.notifyMu.Lock()
 	ev.deferred = w
@@ -76,7 +78,7 @@ func (w *deferredAnswer) freshnessChanged(s *facts.Snapshot, ev *Evaluator) bool
 	}
 	fresh := *w.fresh
 	fresh.now = ev.Clock.Now()
-	return fresh.faultSummary(s) != w.status
+	return fresh.faultSummary(s) != w.faults
 }
 
 // BundleChanged notifies the watchers of a new revision, or of a bundle error that began or ended.

@@ -11,7 +11,7 @@ import (
 // needsRequest is a policy's defer with needs. Whether the needs are passed on is known only after all approvals of the request.
 type needsRequest struct {
 	entry contract.Entry
-	// logged is true once the decision was given. withheld is why it had no needs then, or empty if it had them.
+	// logged is true once the decision has been logged. withheld is why its needs were left out then, or empty if they were passed on.
 	logged   bool
 	withheld string
 }
@@ -51,17 +51,17 @@ func (b *batch) admitPreparations(all []candidate) {
 	if len(all) == 0 {
 		return
 	}
-	count := decision.NewPreparations(b.inputs.State, b.cap)
-	var hindered []candidate
+	preparations := decision.NewPreparations(b.inputs.State, b.cap)
+	var withOtherReasons []candidate
 	// Among the steps that wait only for their needs, refused is the first that finds no room. admitted are those that find room, by pod.
 	var refused *decision.Instance
 	admitted := map[string]*decision.Instance{}
 	for _, c := range all {
 		if !c.result.needsRequest.entry.Decision.OnlyNeeds() {
-			hindered = append(hindered, c)
+			withOtherReasons = append(withOtherReasons, c)
 			continue
 		}
-		why := count.Admit(c.instance, c.answer.MaxPreparing)
+		why := preparations.Admit(c.instance, c.answer.MaxPreparing)
 		if why == "" {
 			admitted[c.instance.Pod] = c.instance
 		} else if refused == nil {
@@ -69,11 +69,11 @@ func (b *batch) admitPreparations(all []candidate) {
 		}
 		b.finishPreparation(c, why)
 	}
-	for _, c := range hindered {
+	for _, c := range withOtherReasons {
 		if first := cmp.Or(admitted[c.instance.Pod], refused); first != nil {
 			b.finishPreparation(c, fmt.Sprintf("not asked to prepare yet: the %s of %s waits for nothing else, and prepares first", first.Type, first.Pod))
 		} else {
-			b.finishPreparation(c, count.Admit(c.instance, c.answer.MaxPreparing))
+			b.finishPreparation(c, preparations.Admit(c.instance, c.answer.MaxPreparing))
 		}
 	}
 }

@@ -187,10 +187,9 @@ func (ev *Evaluator) previewRequest(q Query, snapshot *facts.Snapshot) *decision
 			Cause: q.Cause, DeletesData: q.Type == decision.Swap && q.stageOrFirst() == decision.StageRemove,
 		})
 	}
-	// The operator's caps are of its last request, which may be long ago.
 	s.Instances = instances
 	s.Application = q.Application
-	s.Caps = nil
+	s.Caps = nil // the last request may be old, so completeRequest estimates them from the facts
 	s.Holding = nil
 	s.Backlog = nil
 	for _, r := range ev.reservations {
@@ -223,12 +222,12 @@ func (q Query) stageOrFirst() decision.Stage {
 // down.
 func stateOfPods(a decision.ApplicationRef, snapshot *facts.Snapshot) *decision.State {
 	s := &decision.State{Application: a, MaxUnavailable: 1}
-	at := map[string]int{}
+	positionOfSet := map[string]int{}
 	for _, p := range snapshot.Pods().All() {
-		i, known := at[p.Set]
+		i, known := positionOfSet[p.Set]
 		if !known {
 			i = len(s.Sets)
-			at[p.Set] = i
+			positionOfSet[p.Set] = i
 			s.Sets = append(s.Sets, decision.Set{Name: p.Set, MaxUnavailable: 1})
 		}
 		one := facts.Range{First: p.Index, Last: p.Index}

@@ -9,7 +9,8 @@ import (
 )
 
 // unseenDrain reports whether the step is a drain that missing facts about the members may no longer block, and returns the failing
-// collectors. The operator's record has how long the members have been unseen. This ACM's own facts must confirm that they still are.
+// collectors. It may change b.inputs.View. The operator's record has how long the members have been unseen.
+// This ACM's own facts must confirm that they still are.
 func (b *batch) unseenDrain(i *decision.Instance) (failing []string, unseen bool) {
 	bound, _ := b.policy.(judge.Bound)
 	if bound.Observe || !b.inputs.State.DrainsUnseen(i, b.DrainUnseenAfter, b.inputs.Now) {
@@ -26,27 +27,29 @@ func (b *batch) unseenDrain(i *decision.Instance) (failing []string, unseen bool
 		}
 		failing = append(failing, name)
 	}
-	at := b.factsWithout(failing)
-	if !judge.NoMemberSeen(b.fresh.manifest, at.snapshot) {
+	visible := b.factsWithout(failing)
+	if !judge.NoMemberSeen(b.fresh.manifest, visible.snapshot) {
 		return nil, false
 	}
-	b.inputs.View = at.view
+	b.inputs.View = visible.view
 	return failing, !b.inputs.Derive(i).HoldsUnseen(b.inputs.State, b.snapshot)
 }
 
-// waiveMissingFacts returns the input and the facts for an unseen drain. The input is nil if the usual ones decide. gated is true if a
-// failing collector would have deferred the step.
+// waiveMissingFacts returns the input and the facts for an unseen drain. It returns a nil input if nothing is waived, so that the usual
+// input decides. collectorDefers is true if a failing collector would have deferred the step.
 //
 // Rules count a member that does not answer as down, so quorum.lost would look like a known objection. Without any facts about members,
 // the same rules report that the facts are unknown.
-func (b *batch) waiveMissingFacts(ctx context.Context, i *decision.Instance, usual *decision.Question, at factsView, gated bool) (*decision.Question, factsView) {
-	may, approves := judge.MayWaive(ctx, b.policy, usual, at.snapshot)
-	needsNoWaiver := approves && !gated
-	if !may || needsNoWaiver {
-		return nil, at
+func (b *batch) waiveMissingFacts(
+	ctx context.Context, i *decision.Instance, usual *decision.Question, visible factsView, collectorDefers bool,
+) (*decision.Question, factsView) {
+	mayWaive, approves := judge.MayWaive(ctx, b.policy, usual, visible.snapshot)
+	needsNoWaiver := approves && !collectorDefers
+	if !mayWaive || needsNoWaiver {
+		return nil, visible
 	}
 	ofSystem := slices.DeleteFunc(slices.Clone(b.fresh.collectors), func(name string) bool { return !b.fresh.manifest.Collectors[name].OfSystem })
-	snapshot := at.snapshot.Without(ofSystem...).WithoutMembers()
+	snapshot := visible.snapshot.Without(ofSystem...).WithoutMembers()
 	blind := factsView{snapshot, decision.NewView(snapshot, b.view)}
 	b.inputs.View = blind.view
 	return judge.WaiveUnknown(ctx, b.policy, b.inputs.Derive(i), snapshot), blind

@@ -34,7 +34,7 @@ func (f Folder) Whole() (l Login, err error) {
 // Encrypts reports whether the login uses TLS.
 func (l Login) Encrypts() bool { return l.tls }
 
-// Trusting returns the login with the CA of the next login added.
+// Trusting returns the login with the CA of the next login added. A login without a CA of its own stays as it is.
 // etcd serves a new certificate as soon as its file changes, but reads the clients' CA only at its start
 // (client/pkg/transport/listener.go).
 func (l Login) Trusting(next Login) Login {

@@ -21,8 +21,10 @@ type Batch struct {
 	// BacklogPods are the pods of the state's backlog, sorted.
 	BacklogPods []string
 
-	sets    map[string]*SetRef
-	waiting map[Type][]string
+	// The following are caches, which are filled on first use.
+	sets map[string]*SetRef
+	// podsByType has the results of podsWithInstanceOf.
+	podsByType map[Type][]string
 	// drained are the pods that an instance took out of service.
 	drained map[string]bool
 }
@@ -127,31 +129,32 @@ func (b *Batch) isDrained(pod string) bool {
 // podsWithInstanceOf returns the pods that have an instance of the type which is not denied, sorted.
 // It leaves out a pod that has left a node which other pods still have to leave, since that pod may stay down until they have.
 func (b *Batch) podsWithInstanceOf(t Type) []string {
-	if b.waiting == nil {
-		b.waiting = map[Type][]string{}
-		toLeave := map[string]bool{}
+	if b.podsByType == nil {
+		b.podsByType = map[Type][]string{}
+		nodesWithWaitingPods := map[string]bool{}
 		for i := range b.State.Instances {
 			in := &b.State.Instances[i]
 			if in.Type == Disruption && in.Node != "" && !in.State.InFlight() {
-				toLeave[in.Node] = true
+				nodesWithWaitingPods[in.Node] = true
 			}
 		}
 		for i := range b.State.Instances {
 			in := &b.State.Instances[i]
 			hasLeft := in.Type == Disruption && (in.State == Holds || in.State == Verifying)
-			if in.State != Denied && (!hasLeft || !toLeave[in.Node]) {
-				b.waiting[in.Type] = append(b.waiting[in.Type], in.Pod)
+			mayStayDown := hasLeft && nodesWithWaitingPods[in.Node]
+			if in.State != Denied && !mayStayDown {
+				b.podsByType[in.Type] = append(b.podsByType[in.Type], in.Pod)
 			}
 		}
-		for t := range b.waiting {
-			slices.Sort(b.waiting[t])
-			b.waiting[t] = slices.Compact(b.waiting[t])
+		for t := range b.podsByType {
+			slices.Sort(b.podsByType[t])
+			b.podsByType[t] = slices.Compact(b.podsByType[t])
 		}
 		if len(b.BacklogPods) > 0 {
-			b.waiting[Deployment] = mergeSorted(b.BacklogPods, b.waiting[Deployment])
+			b.podsByType[Deployment] = mergeSorted(b.BacklogPods, b.podsByType[Deployment])
 		}
 	}
-	return b.waiting[t]
+	return b.podsByType[t]
 }
 
 // derivation has the intermediate results while Derive builds the input for one step. The step's pod is called the target.

@@ -6,8 +6,8 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// LosesOnlyCopy returns the ACM's objection to a step that gives up the only copy of some data, or nil. It concerns a guarded pod
-// that leaves its local disk behind, which the operator asks about as a swap without a counterpart. No rule or threshold lifts it.
+// LosesOnlyCopy returns the ACM's objection to a step that gives up the only copy of some data, or nil. No rule or threshold lifts it.
+// It applies to a swap without a counterpart. The operator requests one for a rebuild, and for a guarded pod that leaves its local disk behind.
 func (q *Question) LosesOnlyCopy() *SystemError {
 	op := &q.Operation
 	if op.Type != Swap || !op.Leaves || op.Counterpart != "" {
@@ -20,7 +20,7 @@ func (q *Question) LosesOnlyCopy() *SystemError {
 	if q.checkOption("guard", "data") == "unreplicated" {
 		return &SystemError{Code: CodeOnlyCopy, Message: loss + ", and its system replicates nothing"}
 	}
-	// Even if the list of shards is shortened, it has those with the fewest copies.
+	// Even if the list of shards is shortened, it has those with the fewest copies left; see worstShards.
 	for _, shard := range q.Target.Groups[facts.ByShard] {
 		if shard.Size == 1 {
 			return &SystemError{Code: CodeOnlyCopy, Message: fmt.Sprintf("%s, and no other pod has the shard %s", loss, shard.Name)}

@@ -36,6 +36,7 @@ func Order(s *State, flight *Flight) []*Instance {
 	return waiting
 }
 
+// rankOf returns the first sort key of Order. A lower rank is evaluated earlier.
 func rankOf(i *Instance, flight *Flight) int {
 	switch {
 	case flight.byPod[i.Pod] != nil:

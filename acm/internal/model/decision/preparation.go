@@ -28,8 +28,9 @@ func NewNeedStatus(since, calledAt time.Time) NeedStatus {
 // clockSkew is by how many seconds a node's clock may be behind the operator's.
 const clockSkew = 5
 
-// CountsAsUp reports whether the step itself has made its pod unready: by an earlier stage, or since its first need.
-// Rules that begin with goes_down must keep holding such a pod, unless its process has ended. The pod may be nil.
+// CountsAsUp reports whether a pod is evaluated as if it were up, because the step itself has made it unready.
+// That is so if an earlier stage took the pod out of service, or if it became unready after its first need and its process still runs.
+// Rules that begin with goes_down must keep holding such a pod. The pod may be nil.
 func (i *Instance) CountsAsUp(p *facts.Pod) bool {
 	if i.OutOfService {
 		return true

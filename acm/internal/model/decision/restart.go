@@ -53,10 +53,11 @@ func (q *Question) OnlyPodMayGo() bool {
 }
 
 // isSilentAndDispensable reports whether the pod is Ready, its member's health is unknown, and no other member needs it.
-// A primary that answers with an error does not hang, so it is not restarted ahead of its replicas.
+// While there is no leader, the pod is restarted after silentPrimaryWaitSeconds, if the check primary is on. But a primary that answers
+// with an error does not hang, so it is not restarted ahead of its replicas.
 func (q *Question) isSilentAndDispensable() bool {
 	t, e := &q.Target, q.Election
-	if !q.isIdle(1) || t.Member == nil || t.Member.Healthy != nil {
+	if !q.isOnlyDisturbance(1) || t.Member == nil || t.Member.Healthy != nil {
 		return false
 	}
 	if e != nil && e.Leader == "" {
@@ -72,11 +73,12 @@ func (q *Question) isSilentAndDispensable() bool {
 // A larger one may only seem healthy: a queue can be catching up on a healthy node.
 func (q *Question) cannotImprove() bool {
 	tooSmall := q.Totals.Pods <= 2 || q.voterCount() == 1 || q.voterCount() == 2
-	return tooSmall && q.isIdle(0) && q.othersHealthy()
+	return tooSmall && q.isOnlyDisturbance(0) && q.othersHealthy()
 }
 
-// isIdle reports whether all pods are up, no other step is in flight, and at most maxUnhealthy members are unhealthy or unknown.
-func (q *Question) isIdle(maxUnhealthy int) bool {
+// isOnlyDisturbance reports whether the step takes a pod down while all pods are up, no other step is in flight, and at most
+// maxUnhealthy members are unhealthy or unknown.
+func (q *Question) isOnlyDisturbance(maxUnhealthy int) bool {
 	return q.Target.GoesDown && q.Totals.Down.Count+len(q.InFlight) == 0 && q.Totals.Unexpected.Count <= maxUnhealthy
 }
 

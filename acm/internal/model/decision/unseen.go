@@ -53,8 +53,8 @@ func DataAtRisk(s *facts.Snapshot) (pods []string) {
 	return pods
 }
 
-// HoldsUnseen reports whether the team has opted out, or the pod's data is known to be at risk. The snapshot includes the last facts of
-// collectors that fail by now.
+// HoldsUnseen reports whether a drain keeps waiting for facts despite --drain-unseen-after. It does if checks.guard.hold_unseen is set, or if
+// the pod's data is known to be at risk and the team has not accepted its loss. last includes the last facts of collectors that now fail.
 func (q *Question) HoldsUnseen(s *State, last *facts.Snapshot) bool {
 	if q.checkOption("guard", "hold_unseen") == true {
 		return true

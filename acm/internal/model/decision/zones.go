@@ -31,7 +31,7 @@ func countPodsByZone(s *facts.Snapshot) map[string]*zoneSpread {
 	return spreads
 }
 
-// targetZones returns in which zones the set's other pods are. p is the target's facts, or nil.
+// targetZones returns input.target.zones, which counts the zones of the set's other wanted pods. p is the target's facts, or nil.
 func (d *derivation) targetZones(p *facts.Pod) *TargetZones {
 	t := &TargetZones{}
 	inTargetZone := 0

@@ -23,6 +23,7 @@ func (c Cause) String() string {
 }
 
 // CauseOf returns why nothing is at a path below data.facts, or the zero Cause. find returns the value at a path, or nil.
+// It tries the places where collectors record such reasons, the most specific first.
 func CauseOf(path, collectors []string, find func(path ...string) any) Cause {
 	var places [][]string
 	unknown := func(collector string, keys ...string) []string {

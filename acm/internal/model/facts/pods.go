@@ -36,19 +36,19 @@ type namedRow struct {
 
 // applyPods applies the pods and expectations of the changes, and reports whether anything changed.
 func (s *Snapshot) applyPods(c Changes) bool {
-	expecting := c.Expect != nil && !maps.EqualFunc(c.Expect, s.expect, Expectation.equal)
-	withinMinReady := c.Expect != nil && !maps.Equal(c.Settling, s.withinMinReady)
-	if len(c.Pods) == 0 && !expecting && !withinMinReady {
+	expectChanged := c.Expect != nil && !maps.EqualFunc(c.Expect, s.expect, Expectation.equal)
+	minReadyChanged := c.Expect != nil && !maps.Equal(c.Settling, s.withinMinReady)
+	if len(c.Pods) == 0 && !expectChanged && !minReadyChanged {
 		return false
 	}
 	w := &podWriter{
 		Snapshot: s, at: c.At, rows: editTable(s.pods), ids: editTable(s.identities), index: editIndex(s.index),
 		down: editTable(s.down), existedBefore: map[string]bool{}, touched: map[string]setIndex{}, gone: map[string]namedRow{},
 	}
-	if expecting {
+	if expectChanged {
 		w.setExpectations(c.Expect)
 	}
-	if withinMinReady {
+	if minReadyChanged {
 		w.setWithinMinReady(c.Settling)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Pods)) {
@@ -56,7 +56,7 @@ func (s *Snapshot) applyPods(c Changes) bool {
 	}
 	w.updateMissingEntries()
 	pods := w.rows.buildTable()
-	changed := expecting || pods != s.pods
+	changed := expectChanged || pods != s.pods
 	s.pods = pods
 	s.identities = w.ids.buildTable()
 	s.index = w.index.buildIndex()
@@ -155,8 +155,9 @@ func (w *podWriter) touchIdentity(p *Pod) {
 	w.touched[identityKey(p.Set, p.Index)] = setIndex{p.Set, p.Index}
 }
 
-// fillDefaults sets Groups and Since of a new row. Since changes when Available does.
-// Otherwise it stays, unless the pod is available and reports a later time.
+// fillDefaults sets Groups and Since of a new row. A row without Since starts with the time of the changes.
+// If Available has changed, Since is the row's time if that is later than the old one, and otherwise the time of the changes.
+// If Available has not changed, the old Since stays, unless the pod is available and the row's time is later.
 func (w *podWriter) fillDefaults(old, row *Pod) {
 	if row == nil {
 		return
@@ -164,11 +165,8 @@ func (w *podWriter) fillDefaults(old, row *Pod) {
 	if row.Groups == nil {
 		row.Groups = map[string]string{}
 	}
-	switch {
-	case row.Since == 0:
+	if row.Since == 0 {
 		row.Since = w.at
-	case old == nil:
-		return
 	}
 	switch {
 	case old == nil:
@@ -248,26 +246,26 @@ func (w *podWriter) removeFromIdentity(name string, p *Pod) {
 func (w *podWriter) updateMissingEntries() {
 	for key, at := range w.touched {
 		missing := "" // the name of the present Missing entry
-		real := 0
+		existingPods := 0
 		if id := w.ids.getRow(key); id != nil {
 			for _, name := range id.pods {
 				if w.rows.getRow(name).Missing() {
 					missing = name
 				} else {
-					real++
+					existingPods++
 				}
 			}
 		}
 		_, expected := w.expect[at.set]
-		need := expected && real == 0 && w.Wanted(at.set, at.index) && w.EverAvailable(at.set, at.index)
+		needsEntry := expected && existingPods == 0 && w.Wanted(at.set, at.index) && w.EverAvailable(at.set, at.index)
 		expectedName := w.expect[at.set].Names[at.index]
 		switch {
-		case need && missing == "":
+		case needsEntry && missing == "":
 			name, row := w.newMissingEntry(key, at)
 			w.replaceRow(name, nil, row)
-		case !need && missing != "":
+		case !needsEntry && missing != "":
 			w.replaceRow(missing, w.rows.getRow(missing), nil)
-		case need && expectedName != "" && expectedName != missing:
+		case needsEntry && expectedName != "" && expectedName != missing:
 			// The entry was created before the operator sent the replacement's name.
 			row := w.rows.getRow(missing)
 			w.replaceRow(missing, row, nil)

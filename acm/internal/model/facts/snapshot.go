@@ -168,7 +168,7 @@ func rowsOf[V any](t *Table[V]) map[string]*V { return maps.Collect(t.All()) }
 // Index has the counts that common rules need, so that they scan no pods. It has only observed state, and counts no approved step.
 // A pod that no set wants anymore is in Snapshot.Pods, but not in the index.
 type Index struct {
-	// Pods counts the identities that should exist.
+	// Pods counts the pods and Missing entries of the wanted indices.
 	Pods        int
 	Unavailable *Table[Unavailable]
 	// Groups by grouping, then by the group's name.
@@ -190,7 +190,7 @@ func (i *Index) MarshalJSON() ([]byte, error) {
 	}{i.Pods, i.Unavailable, i.Groups})
 }
 
-// identity lists the pods of one (set, index), sorted by replacement number.
+// identity lists the pods of one (set, index), sorted by name.
 type identity struct {
 	set   string
 	index int

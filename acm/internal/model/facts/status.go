@@ -7,7 +7,7 @@ import (
 
 // Status reports whether the collector works, and if not, why. A collector that gets no answer from any pod does not work.
 // Policies see that only as unknown facts, and not as an error.
-func (s *Source) Status() (well bool, why string) {
+func (s *Source) Status() (works bool, why string) {
 	if !s.OK || !s.Delivered() || s.facts.shards != nil || s.facts.election != nil {
 		return s.OK, s.Error
 	}

@@ -45,8 +45,8 @@ type application struct {
 
 	mu  sync.Mutex
 	ref decision.ApplicationRef
-	// lastRequest is when an operator last called Evaluate. It is zero if the operator only watches, and a preview has started
-	// the application.
+	// lastRequest is when an operator last called Evaluate. It is zero if the operator only watches, and a preview or GetApplication
+	// has started the application.
 	lastRequest time.Time
 }
 

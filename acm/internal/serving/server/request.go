@@ -118,7 +118,7 @@ func needsOf(all map[string]*acmv1.NeedStatus) map[string]decision.NeedStatus {
 	return needs
 }
 
-// unrecordedApprovalOf converts an approval that the operator has received, but not yet recorded as a grant.
+// unrecordedApprovalOf converts an approval whose grant is not visible yet, or for which the outcome of acting on it is unknown.
 func unrecordedApprovalOf(h *acmv1.Holding) decision.Holding {
 	return decision.Holding{
 		Step: decision.Step{

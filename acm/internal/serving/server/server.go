@@ -44,7 +44,7 @@ type Options struct {
 	// Mask lists the facts that explanations leave out.
 	Mask  decisionlog.Mask
 	NewID func() string
-	// Ready reports whether bundles and caches are loaded. Before that, every call is Unavailable.
+	// Ready reports whether bundles and caches are loaded. Before that, admitCall rejects calls with Unavailable.
 	Ready func() bool
 	// Candidate returns how the candidate bundle compares for an application. Without a candidate it is nil, or returns nil.
 	Candidate func(decision.ApplicationRef) *acmv1.Candidate
