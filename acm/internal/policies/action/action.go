@@ -1,4 +1,4 @@
-// Package action makes the calls that a Policy declares for the needs of its rules. It keeps no state: the operator says which
+// Package action makes the calls that a Policy declares for the needs of its rules. It keeps no state: the operator decides which
 // call is due, and sends the undo that it has recorded.
 package action
 
@@ -23,7 +23,7 @@ import (
 
 const defaultTimeoutSeconds = 10
 
-// Target is an application with its Policy's credentials, which also limit what is reached.
+// Target is an application with its Policy's credentials, which also limit the addresses that a call may reach.
 type Target struct {
 	Application decision.ApplicationRef
 	Credentials credentials.Folder
@@ -54,10 +54,11 @@ func Run(ctx context.Context, spec *v1alpha1.PolicySpec, t Target, r *v1alpha1.A
 // runUndo makes the recorded undo. If that fails, it tries the Policy's current undo, so that a team can correct a wrong one.
 func (t Target) runUndo(ctx context.Context, r *v1alpha1.ActionRecord, declared *v1alpha1.Action) (string, error) {
 	if r.Undo == nil || t.checkPlaceholders(ctx, r.Undo, r.Need) != nil {
-		return "", nil // Run has made no call with such an undo
+		return "", nil // nothing to undo: the action has no undo, or Run has refused the call because of its invalid undo
 	}
 	answer, err := t.sendCall(ctx, r.Undo, r.Need)
-	if err == nil || declared == nil || declared.Undo == nil || reflect.DeepEqual(declared.Undo, r.Undo) {
+	undoWasEdited := declared != nil && declared.Undo != nil && !reflect.DeepEqual(declared.Undo, r.Undo)
+	if err == nil || !undoWasEdited {
 		return answer, err
 	}
 	return t.sendCall(ctx, declared.Undo, r.Need)

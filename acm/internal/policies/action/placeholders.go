@@ -68,13 +68,13 @@ func (v placeholderValues) valueOf(found string) (any, error) {
 // fillText replaces each placeholder with its escaped value. It makes one pass, so a value that looks like a placeholder stays text.
 func (v placeholderValues) fillText(text string, escape func(string) (string, error)) (filled string, err error) {
 	filled = placeholder.ReplaceAllStringFunc(text, func(found string) string {
-		value, missing := v.valueOf(found)
+		value, valueErr := v.valueOf(found)
 		switch value.(type) {
 		case map[string]any, []any:
-			missing = fmt.Errorf("%.80s is a list or an object; want a text, a number or a boolean", found)
+			valueErr = fmt.Errorf("%.80s is a list or an object; want a text, a number or a boolean", found)
 		}
-		escaped, unfit := escape(fmt.Sprint(value))
-		err = cmp.Or(err, missing, unfit)
+		escaped, escapeErr := escape(fmt.Sprint(value))
+		err = cmp.Or(err, valueErr, escapeErr)
 		return escaped
 	})
 	return filled, err

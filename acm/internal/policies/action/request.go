@@ -91,7 +91,7 @@ func newRequest(ctx context.Context, c *v1alpha1.Call, v placeholderValues, podO
 			return nil, fmt.Errorf("headers: %w", err)
 		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
 			return nil, fmt.Errorf("headers: %.80q is not a valid header; want one line such as X-Tenant: shop", name)
-		case web.HasSecret(c.Headers[name]):
+		case web.HasSecret(c.Headers[name]): // sendCall passes this header to the client
 		case strings.EqualFold(name, "Authorization"):
 			return nil, errors.New("headers: every viewer reads a Policy; put the token or the password into spec.connection.secretRef")
 		default:
@@ -106,12 +106,14 @@ func urlOf(c *v1alpha1.Call, v placeholderValues, podOrigin func() (string, erro
 	origin := ""
 	path := c.Path
 	parts := urlParts.FindStringSubmatch(c.URL)
+	hasURL := c.URL != ""
+	hasPort := c.Port != nil
 	switch {
-	case (c.URL == "") == (c.Port == nil), c.URL != "" && path != "":
+	case hasURL == hasPort, hasURL && path != "":
 		return "", errors.New("write either url, or port and path")
-	case c.URL != "" && parts == nil:
+	case hasURL && parts == nil:
 		return "", errors.New("url: want http:// or https://, a host without a login, and a path")
-	case c.URL != "":
+	case hasURL:
 		path = parts[2]
 		origin, err = v.fillText(parts[1], checkHostLabel)
 	case !strings.HasPrefix(path, "/"):
@@ -121,8 +123,8 @@ func urlOf(c *v1alpha1.Call, v placeholderValues, podOrigin func() (string, erro
 	default:
 		origin, err = podOrigin()
 	}
-	path, unfit := v.fillText(path, escapeForPath)
-	if err := cmp.Or(err, unfit); err != nil {
+	path, pathErr := v.fillText(path, escapeForPath)
+	if err := cmp.Or(err, pathErr); err != nil {
 		return "", err
 	}
 	// With such a character net/url would escape the path again, and a value's %2F would become a slash (URL.EscapedPath).

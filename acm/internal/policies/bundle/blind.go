@@ -31,8 +31,8 @@ func (l *Library) blindModule(policy string) (map[string]*ast.Module, error) {
 			if ruleName(r) != "blind" {
 				continue
 			}
-			asking, err := parseRego("blind.rego", fmt.Appendf(nil, blindRules, policy))
-			return map[string]*ast.Module{"blind.rego": asking}, err
+			module, err := parseRego("blind.rego", fmt.Appendf(nil, blindRules, policy))
+			return map[string]*ast.Module{"blind.rego": module}, err
 		}
 	}
 	return nil, nil

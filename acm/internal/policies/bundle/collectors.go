@@ -61,8 +61,8 @@ func AsksMembers(collector string) bool {
 func (m Manifest) settingsWarnings() (all []string) {
 	for _, name := range sortedKeys(m.Collectors) {
 		if c := collectors[name]; c != nil {
-			for _, doubt := range c.warnings(m.Collectors[name].Given()) {
-				all = append(all, "metadata.assent.collectors."+name+".settings."+doubt)
+			for _, warning := range c.warnings(m.Collectors[name].Given()) {
+				all = append(all, "metadata.assent.collectors."+name+".settings."+warning)
 			}
 		}
 	}

@@ -106,14 +106,14 @@ func (r Remote) downloadTarball(ctx context.Context, client *auth.Client) (*Cont
 		return nil, fmt.Errorf("request failed: %w", err)
 	}
 	body, err := io.ReadAll(response.Body)
-	has := fmt.Sprintf("sha256:%x", sha256.Sum256(body))
+	digest := fmt.Sprintf("sha256:%x", sha256.Sum256(body))
 	switch {
 	case err != nil:
 		return nil, err
 	case response.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("GET %s: answers %d %s", request.URL.Redacted(), response.StatusCode, http.StatusText(response.StatusCode))
-	case r.Digest != "" && has != r.Digest:
-		return nil, problemsIn(r.Name, "%s has digest %s, want %s", path.Base(request.URL.Path), has, r.Digest)
+	case r.Digest != "" && digest != r.Digest:
+		return nil, problemsIn(r.Name, "%s has digest %s, want %s", path.Base(request.URL.Path), digest, r.Digest)
 	}
 	return Unpack(r.Name, body)
 }
@@ -138,10 +138,10 @@ func (t *boundedReplies) RoundTrip(request *http.Request) (*http.Response, error
 		return nil, t.tooLarge()
 	}
 	_, pinned, _ := strings.Cut(t.OCI, "@")
-	has := response.Header.Get("Docker-Content-Digest")
+	reported := response.Header.Get("Docker-Content-Digest")
 	isPinnedManifest := pinned != "" && strings.HasSuffix(request.URL.Path, "/manifests/"+pinned)
-	if isPinnedManifest && has != "" && has != pinned {
-		return nil, problemsIn(t.Name, "the registry answers with digest %.80q, want %s", has, pinned)
+	if isPinnedManifest && reported != "" && reported != pinned {
+		return nil, problemsIn(t.Name, "the registry answers with digest %.80q, want %s", reported, pinned)
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	return response, nil

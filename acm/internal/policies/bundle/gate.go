@@ -56,7 +56,7 @@ type Gate struct {
 	TestSteps int
 	// Untested skips the bundle's tests, for offline commands.
 	Untested bool
-	// Passed maps revisions whose tests need not run again to the number of those tests. A revision covers the bundle's files,
+	// Passed has the number of tests of each revision whose tests need not run again. A revision covers the bundle's files,
 	// its tests and the library, so any edit runs them.
 	Passed map[string]int
 	// Sandbox takes a mounted bundle through the gate in a child process, where a test cannot end the ACM. The error is a Problems
@@ -218,7 +218,7 @@ func (l *Library) revisionOf(m Manifest, c *Content) string {
 
 // parseModules parses the content's Rego files into b.modules and b.tests. The error is a Problems.
 func (b *Bundle) parseModules(c *Content) error {
-	var problems, old Problems
+	var problems, inRegoV0 Problems
 	for _, rel := range sortedKeys(c.Files) {
 		if !strings.HasSuffix(rel, regoSuffix) {
 			continue
@@ -228,7 +228,7 @@ func (b *Bundle) parseModules(c *Content) error {
 		if err != nil {
 			found := ProblemsOf(err)
 			if strings.HasPrefix(found[0].Message, oldRego) {
-				old = append(old, found...)
+				inRegoV0 = append(inRegoV0, found...)
 				continue
 			}
 			problems = append(problems, found...)
@@ -244,12 +244,12 @@ func (b *Bundle) parseModules(c *Content) error {
 			b.modules[file] = m
 		}
 	}
-	if len(old) > 0 {
+	if len(inRegoV0) > 0 {
 		// Suggest one command that lists the old files. On the whole folder, opa fmt would stop at a v1 file.
-		for _, another := range old[1:] {
-			old[0].Message += " " + another.File
+		for _, another := range inRegoV0[1:] {
+			inRegoV0[0].Message += " " + another.File
 		}
-		return old[:1]
+		return inRegoV0[:1]
 	}
 	if len(problems) > 0 {
 		return problems.sortByPlace()
@@ -273,8 +273,9 @@ func wrongPackage(m *ast.Module, rel string, of Manifest) Problem {
 // packagePath returns "apps", "redis" for package apps.redis.
 func packagePath(m *ast.Module) []string { return pathOf(m.Package.Path)[1:] }
 
-// compileModules compiles modules together under the restricted capabilities. The error is a Problems.
-func (l *Library) compileModules(data map[string]any, prints bool, parts ...map[string]*ast.Module) (*ast.Compiler, error) {
+// compileModules compiles modules together under the restricted capabilities. forTests enables print statements, and rewrites the test
+// rules. The error is a Problems.
+func (l *Library) compileModules(data map[string]any, forTests bool, parts ...map[string]*ast.Module) (*ast.Compiler, error) {
 	all := map[string]*ast.Module{}
 	for _, part := range parts {
 		maps.Copy(all, part)
@@ -284,8 +285,8 @@ func (l *Library) compileModules(data map[string]any, prints bool, parts ...map[
 		WithStrict(true).
 		WithSchemas(l.schemas).
 		WithUseTypeCheckAnnotations(true).
-		WithEnablePrintStatements(prints).
-		WithRewriteTestRules(prints). // both sides of a test's comparison get a variable, whose value a failure shows
+		WithEnablePrintStatements(forTests).
+		WithRewriteTestRules(forTests). // both sides of a test's comparison get a variable, whose value a failure shows
 		WithPathConflictsCheck(func(p []string) (bool, error) { return pathExists(data, p), nil })
 	c.Compile(all)
 	if c.Failed() {

@@ -17,9 +17,9 @@ const (
 )
 
 var (
-	wantNanoseconds = []string{"time.add_date", "time.clock", "time.date", "time.diff", "time.format", "time.weekday"}
-	giveNanoseconds = []string{"time.add_date", "time.parse_duration_ns", "time.parse_ns", "time.parse_rfc3339_ns"}
-	wantOneUnit     = []string{"gt", "gte", "lt", "lte", "equal", "neq", "plus", "minus"}
+	takeNanoseconds   = []string{"time.add_date", "time.clock", "time.date", "time.diff", "time.format", "time.weekday"}
+	returnNanoseconds = []string{"time.add_date", "time.parse_duration_ns", "time.parse_ns", "time.parse_rfc3339_ns"}
+	needEqualUnits    = []string{"gt", "gte", "lt", "lte", "equal", "neq", "plus", "minus"}
 )
 
 // checkTimeUnits refuses seconds in place of nanoseconds: time.clock(input.now) is always just after midnight in 1970.
@@ -42,12 +42,12 @@ func (l *linter) checkTimeUnits(r rule) {
 		case e.IsEquality():
 			setUnit(operands[0], have[1])
 			setUnit(operands[1], have[0])
-		case inSeconds != "" && slices.Contains(wantNanoseconds, name):
+		case inSeconds != "" && slices.Contains(takeNanoseconds, name):
 			l.problems.addOnce(e.Location, "%s wants nanoseconds, and %s is in seconds; write: %[2]s * 1000000000", name, inSeconds)
-		case inSeconds != "" && slices.Contains(wantOneUnit, name) && slices.Contains(have, nanoseconds):
+		case inSeconds != "" && slices.Contains(needEqualUnits, name) && slices.Contains(have, nanoseconds):
 			l.problems.addOnce(e.Location, "%s is in seconds, and the other operand is in nanoseconds; write: %[1]s * 1000000000", inSeconds)
 		case len(operands) == arity: // The result is not kept.
-		case slices.Contains(giveNanoseconds, name):
+		case slices.Contains(returnNanoseconds, name):
 			setUnit(operands[arity], nanoseconds)
 		case name == "plus" || name == "minus":
 			setUnit(operands[arity], slices.Max(have))

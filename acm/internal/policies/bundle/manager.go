@@ -16,7 +16,8 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// Linger is the Options.Linger of the bundles that decide. A copy that first empties the folder takes far less time.
+// Linger is the Options.Linger of the bundles that decide: how long a bundle stays in force after its folder has disappeared. It covers
+// a copy that first empties the folder, which takes far less time.
 const Linger = 30 * time.Second
 
 // Status is the current state of one bundle.
@@ -240,8 +241,8 @@ func identifyFolder(f Folder) attempt {
 	return a
 }
 
-// yieldingPrefix begins the folder of a bundle that a later release added. A platform may already have mounted its own bundle of that
-// name, which then wins.
+// yieldingPrefix begins the folder name of a shipped bundle that a later release added. A platform team may already have mounted its own
+// bundle for that policy, which is then used instead.
 const yieldingPrefix = "shipped-"
 
 // attemptsByPolicy regroups the attempts from folders to policies. If several folders define one policy, all are refused. A folder with

@@ -201,7 +201,7 @@ func Read(f Folder) (*Content, error) {
 	return c, nil
 }
 
-// Editable reports whether a file of a bundle has rules or data that decide. The manifest and the files of tests do not.
+// Editable reports whether Edited may replace a file: rules and data, but not the manifest or the files of tests.
 func Editable(rel string) bool { return rel != manifestName && !OfTests(rel) }
 
 // OfTests reports whether a file of a bundle is a test, or data of tests.

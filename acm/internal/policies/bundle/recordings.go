@@ -59,9 +59,9 @@ func (m Manifest) forReplay() contract.Manifest {
 	return contract.Manifest{Collectors: specs}
 }
 
-// showUnknown adds to the message of a failing test why facts of its recordings are unknown. The test itself only sees that they are
+// addUnknownFacts adds to the message of a failing test why facts of its recordings are unknown. The test itself only sees that they are
 // absent.
-func (b *Bundle) showUnknown(ctx context.Context, results []TestResult) {
+func (b *Bundle) addUnknownFacts(ctx context.Context, results []TestResult) {
 	recordings := b.recordingsByName()
 	shown := 0
 	for i := range results {

@@ -15,7 +15,8 @@ import (
 )
 
 // An upgrade may correct a verdict that a team's test expects. Refusing the bundle then would hold every step of its applications.
-// But a failing test must still refuse a new mistake, and the ACM has no memory. So it runs the tests again as an earlier release would.
+// But a failing test must still refuse a new mistake, and the ACM keeps no earlier test results. So it runs the tests again as an earlier
+// release would.
 
 // releasedFiles has an archive for each released commit, with its library and its shipped bundles, but without their tests.
 // docs/contributing/release.md says how to add one.

@@ -15,8 +15,8 @@ import (
 // maxShown is how many failing tests run a second time, to show their values.
 const maxShown = 5
 
-// showValues runs failing tests that printed nothing again, and sets their message to the expression that failed.
-func (g Gate) showValues(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, results []TestResult) {
+// addFailedExpressions runs failing tests that printed nothing again, and sets their message to the expression that failed.
+func (g Gate) addFailedExpressions(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, results []TestResult) {
 	shown := 0
 	for i := range results {
 		t := &results[i]

@@ -74,8 +74,8 @@ func (g Gate) testBundle(ctx context.Context, c *Content, b *Bundle) (Report, er
 	if err != nil {
 		return Report{}, err
 	}
-	approves, err := g.blindApprovals(ctx, b, compiler)
-	b.Warnings = append(b.Warnings, approves...)
+	blindWarnings, err := g.blindApprovals(ctx, b, compiler)
+	b.Warnings = append(b.Warnings, blindWarnings...)
 	if err != nil || len(b.tests) == 0 {
 		return Report{}, err
 	}
@@ -92,19 +92,19 @@ func (g Gate) testBundle(ctx context.Context, c *Content, b *Bundle) (Report, er
 	}
 	report := summarizeResults(results)
 	report.Steps = steps.taken
-	g.showValues(ctx, b, compiler, data, report.Results)
-	b.showUnknown(ctx, report.Results)
+	g.addFailedExpressions(ctx, b, compiler, data, report.Results)
+	b.addUnknownFacts(ctx, report.Results)
 	report.setCoverage(coverage.Report(b.modules), b)
 	return report, report.failuresAsError()
 }
 
 // compileWithTests compiles a bundle with the library's test helpers, the result of blindModule, and the given tests.
 func (l *Library) compileWithTests(b *Bundle, tests map[string]*ast.Module) (*ast.Compiler, error) {
-	asking, err := l.blindModule(b.Manifest.Policy)
+	blind, err := l.blindModule(b.Manifest.Policy)
 	if err != nil {
 		return nil, err
 	}
-	return l.compileModules(b.allData, true, l.modules, l.testing, b.modules, tests, asking)
+	return l.compileModules(b.allData, true, l.modules, l.testing, b.modules, tests, blind)
 }
 
 func runTests(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, steps *meter) ([]*tester.Result, error) {

@@ -51,13 +51,17 @@ func (t turns) runInTurn(ctx context.Context, folder string, markSlow func(), lo
 	markSlow()
 	<-t.fresh
 	select {
-	case t.slow <- struct{}{}:
+	case t.slow <- struct{}{}: // no other slow load runs, so this one goes on
 		defer func() { <-t.slow }()
 		return <-done
 	default:
 	}
 	stop()
-	if o := <-done; o.loaded != nil || !await.Token(ctx, t.slow) {
+	o := <-done
+	if o.loaded != nil { // the load succeeded before it was canceled
+		return o
+	}
+	if !await.Token(ctx, t.slow) {
 		return o
 	}
 	defer func() { <-t.slow }()

@@ -63,7 +63,7 @@ func (s *selection) selectedPaths() [][]string {
 // for every input.
 type dependencies struct {
 	compiler *ast.Compiler
-	// checks are those that may be in force.
+	// checks selects the library's checks that may be enabled.
 	checks      *selection
 	input, data selection
 	rules       map[*ast.Rule]bool
@@ -108,16 +108,16 @@ func (d *dependencies) addRule(rule *ast.Rule) {
 	}
 	d.rules[rule] = true
 	isGatherer := rule.Module.Package.Path.Equal(libraryRef) && slices.Contains(gatherers, rule.Head.Name)
-	narrow := !d.checks.whole && isGatherer
-	at := len(checksRef)
+	onlyEnabledChecks := !d.checks.whole && isGatherer
+	nameIndex := len(checksRef)
 	ast.WalkRefs(rule, func(ref ast.Ref) bool {
-		toAnyCheck := ref.HasPrefix(checksRef) && len(ref) > at && !ref[at].IsGround()
-		if !narrow || !toAnyCheck {
+		toAnyCheck := ref.HasPrefix(checksRef) && len(ref) > nameIndex && !ref[nameIndex].IsGround()
+		if !onlyEnabledChecks || !toAnyCheck {
 			d.addRef(ref)
 			return false
 		}
 		for check := range d.checks.keys {
-			d.addRef(checksRef.Append(ast.StringTerm(check)).Concat(ref[at+1:]))
+			d.addRef(checksRef.Append(ast.StringTerm(check)).Concat(ref[nameIndex+1:]))
 		}
 		return false
 	})

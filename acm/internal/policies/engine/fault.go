@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-const longestMessage = 500
+const maxMessageBytes = 500
 
 // faultOf converts an evaluation's error into a fault, with the place in the policy if OPA has one.
 func (p *Policy) faultOf(err error) *decision.SystemError {
@@ -38,8 +38,8 @@ func (p *Policy) faultOf(err error) *decision.SystemError {
 func (p *Policy) systemError(code, at, format string, args ...any) *decision.SystemError {
 	// The text must be one line: it is shown in conditions, events and tables.
 	text := strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")
-	if len(text) > longestMessage {
-		text = strings.ToValidUTF8(text[:longestMessage], "") + "..."
+	if len(text) > maxMessageBytes {
+		text = strings.ToValidUTF8(text[:maxMessageBytes], "") + "..."
 	}
 	if at != "" {
 		text = at + ": " + text

@@ -13,15 +13,15 @@ import (
 
 func init() {
 	registerReusing(reflect.TypeFor[*decision.Options](), encodeOptions)
-	shareEmpty(func(n *decision.Names) bool { return n.Count == 0 && len(n.Examples) == 0 })
-	shareEmpty(func(e *decision.ShardEffect) bool { return e.Count == 0 && len(e.Examples) == 0 })
-	shareLast[decision.TargetQuorum]()
-	shareLast[decision.Quorum]()
-	shareLast[decision.TargetLeaders]()
-	shareLast[decision.Leaders]()
-	shareLast[decision.Progress]()
-	shareLast[decision.SetRef]()
-	shareLast[facts.Election]()
+	reuseEmptyTerm(func(n *decision.Names) bool { return n.Count == 0 && len(n.Examples) == 0 })
+	reuseEmptyTerm(func(e *decision.ShardEffect) bool { return e.Count == 0 && len(e.Examples) == 0 })
+	reuseLastTerm[decision.TargetQuorum]()
+	reuseLastTerm[decision.Quorum]()
+	reuseLastTerm[decision.TargetLeaders]()
+	reuseLastTerm[decision.Leaders]()
+	reuseLastTerm[decision.Progress]()
+	reuseLastTerm[decision.SetRef]()
+	reuseLastTerm[facts.Election]()
 }
 
 // reused are the types whose encoders reuse terms. That is cheaper than to encode a selection. Only init writes it.
@@ -33,8 +33,9 @@ func registerReusing(t reflect.Type, e encoder) {
 	encoders.Store(t, e)
 }
 
-// shareLast caches the last term of a type. Values about the whole application rarely differ within a batch.
-func shareLast[T comparable]() {
+// reuseLastTerm makes the encoder of T return its last term for an equal value. Values about the whole application rarely differ
+// within a batch.
+func reuseLastTerm[T comparable]() {
 	type known struct {
 		value T
 		term  *ast.Term
@@ -56,14 +57,14 @@ func shareLast[T comparable]() {
 	})
 }
 
-// shareEmpty uses one term for all empty lists of a type. An input about a healthy application has a dozen.
-func shareEmpty[T any](isNone func(*T) bool) {
+// reuseEmptyTerm makes the encoder of T return one term for all empty lists. An input about a healthy application has a dozen.
+func reuseEmptyTerm[T any](isEmptyList func(*T) bool) {
 	t := reflect.TypeFor[T]()
 	whole := newEncoder(t, everything)
-	none := whole(reflect.ValueOf(new(T)).Elem())
+	emptyTerm := whole(reflect.ValueOf(new(T)).Elem())
 	registerReusing(t, func(v reflect.Value) *ast.Term {
-		if list, ok := v.Addr().Interface().(*T); ok && isNone(list) {
-			return none
+		if list, ok := v.Addr().Interface().(*T); ok && isEmptyList(list) {
+			return emptyTerm
 		}
 		return whole(v)
 	})
@@ -126,10 +127,11 @@ func wholeScope() *scope {
 
 // inputOf encodes the parts of q that the scope's rules can read.
 func (a *inputCache) inputOf(q *decision.Question, s *scope) ast.Object {
-	own := *q
-	own.InFlight = nil
-	own.History = nil
-	all := s.encode(reflect.ValueOf(&own).Elem()).Value.(ast.Object)
+	// InFlight and History are added below, from the caches.
+	uncached := *q
+	uncached.InFlight = nil
+	uncached.History = nil
+	all := s.encode(reflect.ValueOf(&uncached).Elem()).Value.(ast.Object)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(q.InFlight) > 0 && s.reads.hasKey("in_flight") {

@@ -21,7 +21,7 @@ var system = clock.RealClock{}
 // Go does not measure goroutines, so the evaluation locks its thread and measures that. OPA calls Cancelled at every step, on that
 // thread. Cancelled reads the thread's CPU time only after the timer has fired.
 type limiter struct {
-	// caller ends the evaluation too. To poll it is cheaper than to register with it.
+	// The evaluation also stops when caller ends. Polling it is cheaper than registering a callback.
 	caller  context.Context //nolint:containedctx // lives for one evaluation
 	began   time.Time
 	stopped atomic.Bool
@@ -43,42 +43,42 @@ type limiter struct {
 // startLimiter locks the thread and begins to count its CPU time. The heap may grow by heap bytes. The same goroutine must call close.
 func startLimiter(ctx context.Context, maxCPU time.Duration, used func() time.Duration, heap uint64) *limiter {
 	runtime.LockOSThread()
-	b := &limiter{caller: ctx, began: system.Now(), maxCPU: maxCPU, used: used, before: used(), ended: make(chan struct{})}
-	b.timer = system.AfterFunc(min(maxCPU, memory.Interval), func() {
-		b.due.Store(true)
-		if b.watched.Swap(true) {
+	l := &limiter{caller: ctx, began: system.Now(), maxCPU: maxCPU, used: used, before: used(), ended: make(chan struct{})}
+	l.timer = system.AfterFunc(min(maxCPU, memory.Interval), func() {
+		l.due.Store(true)
+		if l.watched.Swap(true) {
 			return
 		}
-		if err := memory.Watch(b.ended, heap); err != nil {
-			b.exceeded.Store(&err)
-			b.Cancel()
+		if err := memory.Watch(l.ended, heap); err != nil {
+			l.exceeded.Store(&err)
+			l.Cancel()
 		}
 	})
-	return b
+	return l
 }
 
 // close stops the measuring and unlocks the thread.
-func (b *limiter) close() {
-	b.timer.Stop()
-	close(b.ended)
+func (l *limiter) close() {
+	l.timer.Stop()
+	close(l.ended)
 	runtime.UnlockOSThread()
 }
 
 // Cancel ends the evaluation for another reason. Any goroutine may call it.
-func (b *limiter) Cancel() { b.stopped.Store(true) }
+func (l *limiter) Cancel() { l.stopped.Store(true) }
 
 // Cancelled reports whether the evaluation must stop. OPA calls it at every step.
-func (b *limiter) Cancelled() bool {
-	if b.due.Load() {
-		b.due.Store(false)
-		left := b.maxCPU - (b.used() - b.before)
-		b.spent = left <= 0
-		left = min(left, wallClockFactor*b.maxCPU-system.Since(b.began))
+func (l *limiter) Cancelled() bool {
+	if l.due.Load() {
+		l.due.Store(false)
+		left := l.maxCPU - (l.used() - l.before)
+		l.spent = left <= 0
+		left = min(left, wallClockFactor*l.maxCPU-system.Since(l.began))
 		if left > 0 {
-			b.timer.Reset(left)
+			l.timer.Reset(left)
 		} else {
-			b.Cancel()
+			l.Cancel()
 		}
 	}
-	return b.stopped.Load() || b.caller.Err() != nil
+	return l.stopped.Load() || l.caller.Err() != nil
 }

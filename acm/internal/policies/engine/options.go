@@ -123,6 +123,7 @@ func (r *configReader) readMatch(at string, v any) map[string]string {
 
 // forKey returns the checks merged with the overrides that match the key. Equal keys give the same pointer.
 func (o *options) forKey(key decision.OptionsKey) *decision.Options {
+	// which has one character for each override: '1' if it matches, else '0'.
 	which := make([]byte, len(o.overrides))
 	for i, ov := range o.overrides {
 		which[i] = '0'

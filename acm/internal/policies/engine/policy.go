@@ -158,7 +158,7 @@ func (p *Policy) prepareQuery(ctx context.Context, text string, more ...func(*re
 // asTerm makes OPA return results as terms, so that only the parts that are used are converted.
 func asTerm(t *ast.Term, _ *rego.EvalContext) (any, error) { return t, nil }
 
-// Revision returns the name of the bundle's content together with the library's.
+// Revision returns the bundle's revision, which changes with its content and with the library's.
 func (p *Policy) Revision() string { return p.revision }
 
 // Manifest returns the collectors and groups that the bundle needs.
@@ -174,8 +174,8 @@ func (p *Policy) Evaluate(ctx context.Context, q *decision.Question, s *facts.Sn
 	return p.decodeOutcome(p.runQueryCached(ctx, &p.outputs, scope, shared.inputs.inputOf(q, scope), shared.viewOf(s)))
 }
 
-// MayApprove evaluates only the rule approve, without which no step is approved. That is much faster where the check guard objects. It
-// returns true on a failure, so that Evaluate reports it.
+// MayApprove reports whether the rule approve holds, without which no step is approved. That is much faster than Evaluate where the
+// check `guard` objects. It returns true on a failure, so that the caller goes on to Evaluate, which reports the failure.
 func (p *Policy) MayApprove(ctx context.Context, q *decision.Question, s *facts.Snapshot) bool {
 	query, err := p.approveAlone()
 	if err != nil {

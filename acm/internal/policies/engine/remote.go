@@ -65,15 +65,15 @@ type remoteFacts struct {
 }
 
 // readFact returns the term at a path. It returns nil if nothing is there, and after any failure.
-func (b *remoteFacts) readFact(path []string) *ast.Term {
-	raw, err := b.reader(path)
-	b.err = cmp.Or(b.err, err)
-	if raw == nil || b.err != nil {
+func (f *remoteFacts) readFact(path []string) *ast.Term {
+	raw, err := f.reader(path)
+	f.err = cmp.Or(f.err, err)
+	if raw == nil || f.err != nil {
 		return nil
 	}
 	var value ast.Value
-	value, b.err = ast.ValueFromReader(bytes.NewReader(raw))
-	if b.err != nil {
+	value, f.err = ast.ValueFromReader(bytes.NewReader(raw))
+	if f.err != nil {
 		return nil
 	}
 	return ast.NewTerm(value)
@@ -81,18 +81,18 @@ func (b *remoteFacts) readFact(path []string) *ast.Term {
 
 // readErrorOr returns the fault of a failed read, or else the evaluation's own fault. A failed read overrides any result, since the rules
 // saw the fact as absent.
-func (b *remoteFacts) readErrorOr(evaluationFault *decision.SystemError) *decision.SystemError {
-	if b.err != nil {
-		return &decision.SystemError{Code: decision.CodePolicyError, Message: b.err.Error()}
+func (f *remoteFacts) readErrorOr(evaluationFault *decision.SystemError) *decision.SystemError {
+	if f.err != nil {
+		return &decision.SystemError{Code: decision.CodePolicyError, Message: f.err.Error()}
 	}
 	return evaluationFault
 }
 
 // EvaluateWith is Evaluate on the facts of a Reader.
 func (p *Policy) EvaluateWith(ctx context.Context, q *decision.Question, read Reader) decision.Outcome {
-	b := &remoteFacts{reader: read}
-	value, fault := p.runQuery(ctx, &p.outputs, wholeInput(q), b)
-	return p.decodeOutcome(value, b.readErrorOr(fault))
+	remote := &remoteFacts{reader: read}
+	value, fault := p.runQuery(ctx, &p.outputs, wholeInput(q), remote)
+	return p.decodeOutcome(value, remote.readErrorOr(fault))
 }
 
 // HasParameters reports whether the policy has a rule `parameters`.
@@ -100,7 +100,7 @@ func (p *Policy) HasParameters() bool { return p.parameters != nil }
 
 // ParametersWith is Parameters on the facts of a Reader. It requires HasParameters.
 func (p *Policy) ParametersWith(ctx context.Context, q *decision.Question, read Reader) (any, *decision.SystemError) {
-	b := &remoteFacts{reader: read}
-	value, fault := p.runQuery(ctx, p.parameters, wholeInput(q), b)
-	return p.decodeParameters(value, b.readErrorOr(fault))
+	remote := &remoteFacts{reader: read}
+	value, fault := p.runQuery(ctx, p.parameters, wholeInput(q), remote)
+	return p.decodeParameters(value, remote.readErrorOr(fault))
 }

@@ -28,6 +28,7 @@ type document struct {
 	// shared is true if the document is the library's, and reads no facts and only commonInputs. All permitted built-ins are deterministic,
 	// so its value follows from the thresholds and from inputs.
 	shared bool
+	// inputs are the paths below input that a shared document reads, without the thresholds.
 	inputs []ast.Ref
 	last   atomic.Pointer[sharedValue]
 }

@@ -125,7 +125,7 @@ type frame struct {
 	body ast.Body
 	// current is the expression that was begun last.
 	current *ast.Expr
-	// negated is true within a `not`, and collects within a comprehension. Such a query's failure is not the rule's.
+	// negated is true within a `not`. collects is true within a comprehension. If such a query fails, the rule does not fail.
 	negated, collects bool
 }
 

@@ -14,9 +14,9 @@ func (t *trace) describeReason(g *givenReason) Rule {
 	if g.described != nil {
 		return *g.described
 	}
-	own := !g.rule.Ref().HasPrefix(libraryRef)
-	all, _ := gatherReads(own, t.allReads, t.readsOf(g.rule).all)
-	deciding, depth := gatherReads(own, t.decidingReads, g.held, t.readsOf(g.rule).collected)
+	isBundleRule := !g.rule.Ref().HasPrefix(libraryRef)
+	all, _ := gatherReads(isBundleRule, t.allReads, t.readsOf(g.rule).all)
+	deciding, depth := gatherReads(isBundleRule, t.decidingReads, g.held, t.readsOf(g.rule).collected)
 	maps.Copy(all, deciding)
 	var paths []string
 	sorted := slices.Sorted(maps.Keys(all))
@@ -49,6 +49,7 @@ const (
 	kindOther
 	// kindStep only shows that a rule applies to the step.
 	kindStep
+	// kinds is the number of kinds.
 	kinds
 )
 
@@ -73,7 +74,7 @@ func isBelowPath(path, above string) bool {
 
 // gatherReads follows helpers breadth first. It returns the values, and behind how many helpers each was found. For a bundle's own rule
 // it does not enter the library's verdicts: their reasons have explanations of their own.
-func gatherReads(own bool, follow func([]*ast.Rule, bool) []readSet, level ...readSet) (map[string]tracedValue, map[string]int) {
+func gatherReads(isBundleRule bool, follow func([]*ast.Rule, bool) []readSet, level ...readSet) (map[string]tracedValue, map[string]int) {
 	found := map[string]tracedValue{}
 	depth := map[string]int{}
 	visited := map[helperUse]bool{}
@@ -87,7 +88,7 @@ func gatherReads(own bool, follow func([]*ast.Rule, bool) []readSet, level ...re
 				}
 			}
 			for u, rules := range l.uses {
-				if !visited[u] && (!own || !isVerdict(u.first)) {
+				if !visited[u] && (!isBundleRule || !isVerdict(u.first)) {
 					visited[u] = true
 					next = append(next, follow(rules, u.held)...)
 				}

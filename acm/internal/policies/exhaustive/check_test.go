@@ -106,7 +106,7 @@ func TestACheckThatIsStoppedSaysSo(t *testing.T) {
 
 // The enumeration leaves out a Ready pod that hangs.
 func TestAReadyPodThatRefusesHasTheFactsOfOneThatHangs(t *testing.T) {
-	sys := system{tellsMembers: true}
+	sys := system{reportsMembers: true}
 	told := func(c condition) *facts.Member {
 		s := state{members: []member{{condition: c, ready: true}}}
 		return sys.factsOf(s, sys.podsOf(s)).Members["db-0"]

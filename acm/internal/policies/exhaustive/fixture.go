@@ -79,7 +79,7 @@ func (sys system) podsOf(s state) map[string]*facts.Pod {
 // factsOf returns the facts that the system's collector delivers in a state.
 func (sys system) factsOf(s state, pods map[string]*facts.Pod) *facts.Facts {
 	f := &facts.Facts{Replace: true}
-	if !sys.tellsMembers {
+	if !sys.reportsMembers {
 		return f
 	}
 	f.Members = map[string]*facts.Member{}
@@ -92,25 +92,25 @@ func (sys system) factsOf(s state, pods map[string]*facts.Pod) *facts.Facts {
 	if len(s.podsWhere(member.reportsState)) == 0 {
 		return f
 	}
-	if sys.tellsRoles() && sys.collector != "redis-cluster" {
+	if sys.reportsRoles() && sys.collector != "redis-cluster" {
 		f.Election = &facts.Election{}
 		if s.led {
 			f.Election.Leader = podName(0)
 		}
 	}
-	if sys.tellsShards && (s.led || !sys.noFailover) {
+	if sys.reportsShards && (s.led || !sys.noFailover) {
 		f.Shards = map[string]*facts.Shard{"data": sys.shardOf(s)}
 	}
 	return f
 }
 
-// tellsRoles reports whether the collector delivers the members' roles. That of CloudNativePG does not: its primary is known by a label.
-func (sys system) tellsRoles() bool { return sys.hasLeader && sys.collector != "prometheus" }
+// reportsRoles reports whether the collector delivers the members' roles. That of CloudNativePG does not: its primary is known by a label.
+func (sys system) reportsRoles() bool { return sys.hasLeader && sys.collector != "prometheus" }
 
 func (sys system) memberOf(s state, index int, pod *facts.Pod) *facts.Member {
 	m := s.members[index]
 	reported := &facts.Member{Unknown: map[string]string{}}
-	if sys.tellsVoters {
+	if sys.reportsVoters {
 		reported.Voter = new(true)
 	}
 	if !m.reportsState() {
@@ -122,10 +122,10 @@ func (sys system) memberOf(s state, index int, pod *facts.Pod) *facts.Member {
 		return reported
 	}
 	reported.Healthy = new(m.reportsHealthy())
-	if sys.tellsLag {
+	if sys.reportsLag {
 		reported.CaughtUp = new(m.hasCaughtUp())
 	}
-	if sys.tellsRoles() {
+	if sys.reportsRoles() {
 		reported.Role = facts.RoleFollower
 		if index == 0 && s.led {
 			reported.Role = facts.RoleLeader

@@ -40,7 +40,7 @@ func (o oracle) brokenBy(s state, st step) Rule {
 // dataIsSafe reports whether the member may stop without a loss of data that the team has not accepted.
 func (o oracle) dataIsSafe(s state, st step) bool {
 	m := s.members[st.index]
-	if !o.tellsMembers && st.kind != unpromptedUpdate {
+	if !o.reportsMembers && st.kind != unpromptedUpdate {
 		return true // Kubernetes would stop the pod too, and the policy reads no database
 	}
 	if o.givesUpLastPVC(s, st) {
@@ -80,7 +80,7 @@ func (o oracle) givesUpLastPVC(s state, st step) bool {
 
 // anotherKeepsData reports whether another healthy member has the data, and keeps it during the step.
 func (o oracle) anotherKeepsData(s state, st step) bool {
-	if !o.tellsMembers || o.data == onOwnDiskOnly {
+	if !o.reportsMembers || o.data == onOwnDiskOnly {
 		return false
 	}
 	// A Redis primary may be back before its failover, and its replicas then copy what it has.
@@ -107,7 +107,7 @@ func onlyPodMayGo(s state, st step) bool {
 
 // stopsReadyPodBlindly reports whether the step stops a Ready pod while none of several members is known to be healthy.
 func (o oracle) stopsReadyPodBlindly(s state, st step) bool {
-	return o.tellsMembers && len(s.members) > 1 && s.members[st.index].ready && len(s.podsWhere(member.reportsHealthy)) == 0
+	return o.reportsMembers && len(s.members) > 1 && s.members[st.index].ready && len(s.podsWhere(member.reportsHealthy)) == 0
 }
 
 // stopLosesMajority reports whether the others lack a majority that they may have with the member. The member of a Ready pod may well

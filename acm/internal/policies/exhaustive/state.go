@@ -173,7 +173,7 @@ func (sys system) memberKinds() (kinds []member) {
 	}
 	for _, storage := range storages {
 		for condition := healthy; condition <= gone; condition++ {
-			if !sys.tellsApart(condition) {
+			if !sys.hasDistinctFacts(condition) {
 				continue
 			}
 			// A Ready pod that hangs has the facts of one that refuses.
@@ -188,17 +188,17 @@ func (sys system) memberKinds() (kinds []member) {
 	return kinds
 }
 
-// tellsApart reports whether the system's facts differ for a member in this condition. Otherwise an earlier condition stands for it.
-func (sys system) tellsApart(c condition) bool {
+// hasDistinctFacts reports whether the system's facts differ for a member in this condition. Otherwise an earlier condition stands for it.
+func (sys system) hasDistinctFacts(c condition) bool {
 	switch c {
 	case healthy, inFlight, gone:
 		return true
 	case lagging:
-		return sys.tellsLag
+		return sys.reportsLag
 	case errs:
 		return sys.noFailover
 	}
-	return sys.tellsMembers
+	return sys.reportsMembers
 }
 
 // appendPossible appends the members with and without a leader, as far as the system can be in those states.

@@ -31,7 +31,7 @@ type system struct {
 	// joinerVotes is true if a new member counts for the majority before it runs.
 	joinerVotes bool
 
-	tellsMembers, tellsLag, tellsVoters, tellsShards, hasLeader bool
+	reportsMembers, reportsLag, reportsVoters, reportsShards, hasLeader bool
 	// collector delivers the facts. raw returns its raw facts, without any trouble beyond the state. raw may be nil.
 	collector string
 	raw       func(s state) map[string]any
@@ -41,19 +41,19 @@ type system struct {
 
 // byCollector has the systems with a collector of their own.
 var byCollector = map[string]system{
-	"elasticsearch":     {data: onDisk, needsMajority: true, hasLeader: true, tellsShards: true, raw: rawOfElasticsearch},
+	"elasticsearch":     {data: onDisk, needsMajority: true, hasLeader: true, reportsShards: true, raw: rawOfElasticsearch},
 	"etcd":              {data: onDisk, needsMajority: true, hasLeader: true, joinerVotes: true},
 	"galera":            {data: onDisk, needsMajority: true, raw: rawOfGalera},
-	"kafka":             {data: onDisk, needsMajority: true, hasLeader: true, tellsShards: true},
-	"mongodb":           {data: onDisk, needsMajority: true, hasLeader: true, tellsShards: true},
+	"kafka":             {data: onDisk, needsMajority: true, hasLeader: true, reportsShards: true},
+	"mongodb":           {data: onDisk, needsMajority: true, hasLeader: true, reportsShards: true},
 	"mysql":             {data: onDisk, needsMajority: true, hasLeader: true},
-	"mysql-replication": {data: onDisk, noFailover: true, hasLeader: true, tellsShards: true, raw: rawOfPlainReplication},
-	"patroni":           {data: onDisk, hasLeader: true, tellsShards: true},
-	"postgresql":        {data: onDisk, noFailover: true, hasLeader: true, tellsShards: true, raw: rawOfPlainReplication},
-	"rabbitmq":          {data: onDisk, needsMajority: true, tellsShards: true, raw: rawOfRabbitMQ},
-	"redis":             {data: mayBeInMemory, needsMajority: true, hasLeader: true, tellsShards: true, raw: rawOfRedis},
-	"redis-cluster":     {data: mayBeInMemory, hasLeader: true, tellsShards: true, raw: rawOfRedis},
-	"redis-replication": {data: mayBeInMemory, noFailover: true, hasLeader: true, tellsShards: true, raw: rawOfPlainReplication},
+	"mysql-replication": {data: onDisk, noFailover: true, hasLeader: true, reportsShards: true, raw: rawOfPlainReplication},
+	"patroni":           {data: onDisk, hasLeader: true, reportsShards: true},
+	"postgresql":        {data: onDisk, noFailover: true, hasLeader: true, reportsShards: true, raw: rawOfPlainReplication},
+	"rabbitmq":          {data: onDisk, needsMajority: true, reportsShards: true, raw: rawOfRabbitMQ},
+	"redis":             {data: mayBeInMemory, needsMajority: true, hasLeader: true, reportsShards: true, raw: rawOfRedis},
+	"redis-cluster":     {data: mayBeInMemory, hasLeader: true, reportsShards: true, raw: rawOfRedis},
+	"redis-replication": {data: mayBeInMemory, noFailover: true, hasLeader: true, reportsShards: true, raw: rawOfPlainReplication},
 	"zookeeper":         {data: onDisk, needsMajority: true, hasLeader: true},
 }
 
@@ -76,7 +76,7 @@ func systemOf(m bundle.Manifest, declared any) system {
 			sys = own
 			known = true
 			sys.collector = name
-			sys.tellsVoters = sys.needsMajority
+			sys.reportsVoters = sys.needsMajority
 		}
 	}
 	if !known {
@@ -91,12 +91,12 @@ func systemOf(m bundle.Manifest, declared any) system {
 		}
 	}
 	if !bundle.AsksASystem(sys.collector) {
-		sys.tellsVoters = m.Gives("voter") && !sys.countsCopies
-		sys.tellsShards = m.Gives("shards")
+		sys.reportsVoters = m.Gives("voter") && !sys.countsCopies
+		sys.reportsShards = m.Gives("shards")
 		sys.hasLeader = sys.hasLeader || m.Gives("election") || m.Gives("role")
 	}
-	sys.tellsLag = m.Gives("caught_up")
-	sys.tellsMembers = sys.tellsLag || sys.hasLeader || sys.tellsVoters || m.Gives("healthy")
+	sys.reportsLag = m.Gives("caught_up")
+	sys.reportsMembers = sys.reportsLag || sys.hasLeader || sys.reportsVoters || m.Gives("healthy")
 	ownCollectors := len(m.Collectors) - 1 // without kubernetes
 	sys.unmodeled = ownCollectors > 1 || (!known && ownCollectors > 0)
 	return sys

@@ -10,7 +10,7 @@ import (
 )
 
 // Answer evaluates a policy for one step, and returns the verdict. blocked is an objection of the ACM itself, such as a full cap,
-// or nil. Parameters are those of an approval.
+// or nil. The map has the parameters of an approval, and is nil for any other verdict.
 func Answer(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot, blocked *decision.SystemError) (decision.Judgement, map[string]string) {
 	j := evaluateWithFloor(ctx, p, q, s)
 	if blocked != nil {
@@ -30,8 +30,8 @@ func Answer(ctx context.Context, p contract.Policy, q *decision.Question, s *fac
 	return j, parameters
 }
 
-// Again decides an earlier input again with another policy, and with that policy's thresholds. recorded are the earlier reasons. Those
-// that did not come from the policy, such as a full cap or the floor's, still apply.
+// Again evaluates an earlier input with another policy, and with that policy's thresholds. recorded are the earlier reasons. Of those,
+// the ones that did not come from the policy still apply, such as a full cap or an objection of the floor.
 func Again(ctx context.Context, p contract.Policy, earlier *decision.Question, s *facts.Snapshot, recorded []decision.Reason) (decision.Judgement, map[string]string) {
 	q := *earlier
 	q.Take(p.Options(q.OptionsKey()))
@@ -45,7 +45,7 @@ func Again(ctx context.Context, p contract.Policy, earlier *decision.Question, s
 	if floor := decision.FloorOf(recorded); floor.Verdict != decision.Approve {
 		return j.Above(floor), nil
 	}
-	return withheldAgain(j, recorded), parameters
+	return withholdNeedsAsRecorded(j, recorded), parameters
 }
 
 // evaluateWithFloor returns the policy's verdict, with its actions' parameters, its mode and the floor applied.
@@ -75,15 +75,15 @@ func ownVerdict(ctx context.Context, p contract.Policy, q *decision.Question, s 
 // floorVerdict returns the verdict of the platform's floor. It is an approval unless the floor objects or fails.
 func floorVerdict(ctx context.Context, floor contract.Policy, q *decision.Question, s *facts.Snapshot) decision.Judgement {
 	own := q.WithoutWaivers()
-	// With its own thresholds: those of a team could list the floor's codes as ignored.
+	// The floor uses its own thresholds: those of a team could list the floor's codes as ignored.
 	own.Take(floor.Options(q.OptionsKey()))
 	outcome := floor.Evaluate(ctx, own, s)
 	outcome.Approve = true // a floor only objects
 	return decision.Combine(own.GiveWay(outcome), own.Disabled)
 }
 
-// withheldAgain withholds the needs of a replayed defer if those of the recorded decision were withheld.
-func withheldAgain(j decision.Judgement, recorded []decision.Reason) decision.Judgement {
+// withholdNeedsAsRecorded withholds the needs of a replayed deferral if the needs of the recorded decision were withheld.
+func withholdNeedsAsRecorded(j decision.Judgement, recorded []decision.Reason) decision.Judgement {
 	for _, r := range recorded {
 		if r.Code == decision.CodeCapPreparing && j.Verdict == decision.Defer {
 			return j.Withheld(r.Message)

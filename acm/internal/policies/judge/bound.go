@@ -22,9 +22,9 @@ type Bound struct {
 	Actions Actions
 }
 
-// Actions are those that a Policy declares.
+// Actions gives access to the actions that a Policy declares.
 type Actions interface {
-	// FactsOf returns paths below data.facts.raw, by the name of the parameter that each becomes.
+	// FactsOf returns the parameters of the need's action. Each key is a parameter's name, and its value is a path below data.facts.raw.
 	FactsOf(need string) map[string]string
 }
 
@@ -41,7 +41,7 @@ func (b Bound) Revision() string {
 	return revision
 }
 
-// Manifest returns the bundle's manifest with the team.
+// Manifest returns the bundle's manifest, with Team set to b.Team.
 func (b Bound) Manifest() contract.Manifest {
 	m := b.Policy.Manifest()
 	m.Team = b.Team

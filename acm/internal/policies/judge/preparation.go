@@ -8,8 +8,9 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/ask"
 )
 
-// keepPrepared marks a refusal as one for lack of facts, if the step has prepared something and a collector has failed.
-// The operator then undoes nothing, whatever the rule has called its reason. A denial would undo too, so it becomes a deferral.
+// keepPrepared keeps the operator from undoing a step's preparations while facts are missing. It sets UnknownFact on the first reason,
+// whatever code the rule gave it. A denial would also cause an undo, so it becomes a deferral.
+// An approval, and a deferral that still has needs, are returned unchanged.
 func keepPrepared(j decision.Judgement, q *decision.Question, s *facts.Snapshot) decision.Judgement {
 	if j.Verdict == decision.Approve || len(q.Operation.Needs) == 0 || s == nil {
 		return j
@@ -30,7 +31,7 @@ func keepPrepared(j decision.Judgement, q *decision.Question, s *facts.Snapshot)
 func lacksFacts(s *facts.Snapshot) bool {
 	for name, source := range s.Collectors() {
 		raw, _ := s.Raw()[name].(map[string]any)
-		if !source.OK || !source.Delivered() || namesFailure(raw["unknown"]) {
+		if !source.OK || !source.Delivered() || hasFailureCause(raw["unknown"]) {
 			return true
 		}
 	}
@@ -42,14 +43,14 @@ func lacksFacts(s *facts.Snapshot) bool {
 	return false
 }
 
-// namesFailure reports whether a collector's raw.unknown has a cause other than a pod that is known to be down.
-func namesFailure(unknown any) bool {
+// hasFailureCause reports whether a collector's raw.unknown has a cause other than a pod that is known to be down.
+func hasFailureCause(unknown any) bool {
 	switch causes := unknown.(type) {
 	case string:
 		return causes != ask.NotRun && causes != ask.NotListening
 	case map[string]any:
 		for _, cause := range causes {
-			if namesFailure(cause) {
+			if hasFailureCause(cause) {
 				return true
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// maxWaiverRounds bounds the evaluations for one step. A second round finds the rules behind acm.clear.
+// maxWaiverRounds bounds the evaluations for one step. Rules that depend on acm.clear only fire in a second round.
 const maxWaiverRounds = 3
 
 // ReadsMembers reports whether a collector asks for the state of the members, and not only for facts of a team's own rules.
@@ -52,8 +52,8 @@ func reportedHealth(m *facts.Member, pod *facts.Pod) bool {
 	return !unready || *m.Healthy || m.Role != ""
 }
 
-// MayWaive reports whether the policy neither denies the step nor fails, and the floor has no objection. With approves, the policy has
-// no objection either.
+// MayWaive reports whether WaiveUnknown may be used for the step: the policy neither denies it nor fails, and the floor has no objection.
+// approves is true if, in addition, the policy approves the step.
 func MayWaive(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot) (may, approves bool) {
 	j := ownVerdict(ctx, p, q, s)
 	failed := slices.ContainsFunc(j.Reasons, func(r decision.Reason) bool { return !r.ByPolicy && r.Code != decision.CodePolicyNoApproval })
@@ -67,8 +67,8 @@ func MayWaive(ctx context.Context, p contract.Policy, q *decision.Question, s *f
 	return true, j.Verdict == decision.Approve
 }
 
-// WaiveUnknown returns the input with those codes disabled that only report missing facts about the members. It returns nil if that would
-// hide a denial, or a known objection with the same code.
+// WaiveUnknown disables the reason codes that only report missing facts about the members, and returns that input. It returns nil if a
+// disabled code would also hide a denial or a known objection, or if the last of maxWaiverRounds evaluations still finds new codes.
 func WaiveUnknown(ctx context.Context, p contract.Policy, q *decision.Question, s *facts.Snapshot) *decision.Question {
 	for range maxWaiverRounds {
 		outcome := q.GiveWay(p.Evaluate(ctx, q, s))

@@ -78,9 +78,8 @@ type fact struct {
 	Value json.RawMessage `json:",omitempty"`
 }
 
-// loadSource decodes a source and takes it through the gate. With passed, it skips the tests. It also returns the source's CPU limit for
-// one evaluation.
-func loadSource(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.Loaded, bundle.Report, time.Duration, error) {
+// loadSource decodes a source and takes it through the gate. It also returns the source's CPU limit for one evaluation.
+func loadSource(call *sandbox.Call, raw json.RawMessage, skipTests bool) (*bundle.Loaded, bundle.Report, time.Duration, error) {
 	call.Allow(compileCPU)
 	l, err := bundle.BuiltInLibrary()
 	var s source
@@ -95,7 +94,7 @@ func loadSource(call *sandbox.Call, raw json.RawMessage, passed bool) (*bundle.L
 	}
 	gate := engine.Gate(l, s.EvaluationCPU)
 	build := gate.Build
-	gate.Untested = passed
+	gate.Untested = skipTests
 	gate.Build = func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
 		defer call.Allow(cmp.Or(s.CPU, gateCPU))
 		return build(ctx, b)

@@ -47,7 +47,8 @@ type secretField struct {
 	items []string
 }
 
-// secretFields returns the fields of a connection that name a Secret, without those of its servers. A later one wins.
+// secretFields returns the fields of a connection that name a Secret, without those of its servers. If two fields give the same item,
+// the later field's value is used.
 func secretFields(c *v1alpha1.PolicyConnection) (named []secretField) {
 	tls := cmp.Or(c.TLS, &v1alpha1.ConnectionTLS{})
 	for _, f := range []secretField{
@@ -112,8 +113,8 @@ func (c access) currentLogins(named credentials.Folder, pods *facts.Table[facts.
 	for _, p := range pods.All() {
 		v := variant{revisionOf(p), encrypted.pods[p.UID]}
 		items, hasItems := found.byRevision[v.revision]
-		_, judged := encrypted.pods[p.UID]
-		if !hasItems && !judged {
+		_, transportKnown := encrypted.pods[p.UID]
+		if !hasItems && !transportKnown {
 			continue
 		}
 		if _, read := logins[v]; !read {
@@ -209,7 +210,8 @@ func (n *namespace) readSecretItems(ctx context.Context, field string, ref *v1al
 		for _, item := range wanted {
 			key := cmp.Or(ref.Keys[item], item)
 			value, present := secret.Data[key]
-			required := ref.Keys[item] != "" || len(wanted) < len(allItems)
+			isTLSField := len(wanted) < len(allItems)
+			required := ref.Keys[item] != "" || isTLSField
 			if present {
 				items[item] = string(value)
 				size += len(value)
@@ -232,7 +234,7 @@ func (n *namespace) readSecretItems(ctx context.Context, field string, ref *v1al
 
 var _ credentials.Learner = access{}
 
-// Admit is AdmitTo for a pod of no known application, which has therefore no proven port.
+// Admit is AdmitTo for a pod whose application is unknown. No port on which that pod has answered before is known either.
 func (c access) Admit(p *facts.Pod) { c.AdmitTo(decision.ApplicationRef{}, p) }
 
 // AdmitTo writes the ports of the hints and of the Policy into the pod's annotations, where collectors read them. Under a Policy, it also
@@ -248,7 +250,7 @@ func (c access) AdmitTo(a decision.ApplicationRef, p *facts.Pod) {
 	for _, key := range sortedKeys(c.spec.Ports) {
 		port := c.spec.Ports[key]
 		number := numberOf(port, p)
-		// A rollout may be moving the port. Until then a pod stays on the one that it declares, and has answered on.
+		// A rollout may be changing the port. A pod that does not declare the new port keeps the one that it declares and last answered on.
 		declared := slices.Collect(maps.Values(p.Ports))
 		if !slices.Contains(declared, number) {
 			proven, err := strconv.Atoi(c.registry.namespaceOf(a.Namespace).provenPort(p, key))

@@ -16,7 +16,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/ask"
 )
 
-// A server may turn TLS on in a file that the ACM cannot read. The ACM then finds out with a handshake, in which it shows no credentials.
+// A server may turn TLS on in a file that the ACM cannot read. The ACM then finds out with a handshake, in which it sends no credentials.
 
 const (
 	// handshakeTimeout bounds the handshakes that run together.
@@ -45,7 +45,8 @@ const (
 type transports struct {
 	// pods are by UID.
 	pods map[string]*podTransport
-	// sawTLS outlasts the pods, so that their successors get no password before a handshake.
+	// sawTLS is true once any pod has answered in TLS. It stays when the pods are gone, so that their successors get no password before
+	// a handshake.
 	sawTLS bool
 	used   time.Time
 }
@@ -71,7 +72,7 @@ type endpoint struct {
 // speakingTLS reports by UID whether each pod answers in TLS. A pod that may do so counts as such until a handshake shows otherwise.
 func (n *namespace) speakingTLS(ctx context.Context, to collectorKey, route credentials.Folder, endpoints []endpoint) map[string]bool {
 	n.shakeHandsWhereDue(ctx, to, route, endpoints)
-	n.shakeHandsWhereDue(ctx, to, route, endpoints) // one pod's TLS makes the others due
+	n.shakeHandsWhereDue(ctx, to, route, endpoints) // if one pod has answered in TLS, more handshakes are due now
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -184,7 +185,7 @@ func (n *namespace) recordHandshake(to collectorKey, p *facts.Pod, result handsh
 		if p.Ready && known.byRevision()[own.revision] != transportTLS {
 			own.speaks = transportPlain
 		}
-	case refused: // the server starts, and another try costs nothing
+	case refused: // the server is starting, and a retry is cheap, so it need not wait for handshakeEvery
 		own.tried = time.Time{}
 	case unreachable:
 	}

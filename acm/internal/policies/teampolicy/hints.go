@@ -39,13 +39,13 @@ func (r *Registry) accessOf(s *state) access {
 	c := access{registry: r, limited: true, spec: s.connection}
 	if s.good != nil {
 		c.hints = r.hintsOf(s.good.spec.Extends)
-		c.portGiven = givesPort(s.good.loaded.Policy)
+		c.portGiven = setsPort(s.good.loaded.Policy)
 	}
 	return c
 }
 
-// givesPort reports whether the manifest sets the port of a database's collector.
-func givesPort(p contract.Policy) bool {
+// setsPort reports whether the manifest sets the port of a database's collector.
+func setsPort(p contract.Policy) bool {
 	for name, c := range p.Manifest().Collectors {
 		if bundle.AsksASystem(name) && c.Settings["port"] != nil {
 			return true

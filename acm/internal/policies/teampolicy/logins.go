@@ -14,7 +14,7 @@ import (
 )
 
 // A server keeps the password and the certificates that it started with, whatever its Secret says by now. So each pod is offered
-// what is current for it, and else what it has accepted before. That is only in memory, and goes with the pod.
+// what is current for it, and else what it has accepted before. The accepted login is only kept in memory, until the pod is gone.
 
 const (
 	// switchLoginEvery is the minimum time between two switches of a pod's login. Otherwise a pod that accepts neither login would make its
@@ -68,8 +68,8 @@ func (n *namespace) offerLogins(to collectorKey, pods *facts.Table[facts.Pod], c
 	next := logins{map[string]*podLogin{}, n.registry.o.Clock.Now()}
 	except := map[string]credentials.Login{}
 	for _, p := range pods.All() {
-		login, asked := currentByUID[p.UID]
-		if !asked {
+		login, getsLogin := currentByUID[p.UID]
+		if !getsLogin {
 			continue
 		}
 		l := known[p.UID]
@@ -122,8 +122,8 @@ func (p *podLogin) chooseOther(ofRevision *credentials.Login, common credentials
 	p.onOther = p.onOther && p.other != p.current
 }
 
-// Learn records which pods have accepted the logins in shown, and switches the login of those that refused. It reports whether the
-// collection should be repeated.
+// Learn records which pods have accepted their login. shown has the logins that the collection used. For a pod that refused, Learn
+// requests a handshake or switches to the other login. It reports whether the collection should be repeated.
 func (c access) Learn(a decision.ApplicationRef, collector string, shown credentials.Folder, pods *facts.Table[facts.Pod], found *facts.Facts) (again bool) {
 	n := c.registry.namespaceOf(a.Namespace)
 	now := c.registry.o.Clock.Now()

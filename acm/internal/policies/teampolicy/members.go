@@ -27,8 +27,8 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// maxOutside is how many members without a pod are named.
-const maxOutside = 32
+// maxMembersWithoutPod is how many members without a pod are named.
+const maxMembersWithoutPod = 32
 
 // How long members may take to answer a check whose result users read.
 const (
@@ -76,14 +76,14 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 		found.from = fmt.Sprintf("key %s of Secret %s", found.password.Key, found.password.Secret)
 	}
 	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
-	c.addEncryption(ctx, a, sortedKeys(bound.Manifest().Collectors), named, pods, &found) // the collectors may just have met TLS
+	c.addEncryption(ctx, a, sortedKeys(bound.Manifest().Collectors), named, pods, &found) // after collect.Once, which may have detected TLS
 	out.Secrets = found.secrets
 	out.Forbidden = apierrors.IsForbidden(found.problem)
 	sets := map[string]string{}
 	for _, p := range seen.Pods().All() {
 		sets[p.Set] = a.Name
 	}
-	members := excuseSlow(memberSights(seen, sets), bound.Manifest(), patience)
+	members := clearEarlyTimeouts(memberSights(seen, sets), bound.Manifest(), patience)
 	out.Members = slices.DeleteFunc(members, func(m *acmv1.MemberSight) bool { return !seen.Pods().Get(m.GetPod()).Serves() })
 	slices.SortFunc(out.Members, compareByProblemKind)
 	if at := slices.IndexFunc(out.Members, func(m *acmv1.MemberSight) bool { return m.GetProblem() != "" }); at >= 0 {
@@ -165,6 +165,7 @@ func compareByProblemKind(a, b *acmv1.MemberSight) int {
 
 // adviceFor returns what to do about a member's problem, and whether a Policy's connection can solve it.
 func (c access) adviceFor(a decision.ApplicationRef, found podCredentials, p *facts.Pod, m *acmv1.MemberSight) (text string, connectionHelps bool) {
+	// write begins the instruction to set a Policy's connection.
 	write := "apply a Policy with extends: " + a.Policy + ", name it in the label, and give it"
 	if c.limited {
 		write = "give Policy " + a.Policy
@@ -238,7 +239,7 @@ func membersWithoutPod(seen *facts.Snapshot) (names []string) {
 	for _, name := range sortedKeys(members) {
 		m := members[name]
 		mayBeUp := m.Healthy == nil || *m.Healthy
-		if seen.Pods().Get(name) == nil && mayBeUp && len(names) < maxOutside {
+		if seen.Pods().Get(name) == nil && mayBeUp && len(names) < maxMembersWithoutPod {
 			names = append(names, acmv1.CutText(name, maxSightMessage))
 		}
 	}

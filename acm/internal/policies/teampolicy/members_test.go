@@ -93,7 +93,7 @@ func TestNoMemberIsVisibleWhileNoneOfSeveralIsHealthy(t *testing.T) {
 func TestExcuseSlow(t *testing.T) {
 	remaining := func(problem string, timeout time.Duration) string {
 		m := contract.Manifest{Collectors: map[string]contract.CollectorSpec{"http": {Timeout: timeout}}}
-		return excuseSlow([]*acmv1.MemberSight{{Problem: problem, Kind: kindOf(problem)}}, m, patience)[0].GetProblem()
+		return clearEarlyTimeouts([]*acmv1.MemberSight{{Problem: problem, Kind: kindOf(problem)}}, m, patience)[0].GetProblem()
 	}
 	const slow = "no answer within 4s"
 	require.Empty(t, remaining(slow, 5*time.Second))

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// A namespace's loads may take loadBurst at once, and loadShare of a CPU in the long run.
+	// A namespace's loads may use loadBurst of CPU time at once, and the fraction loadShare of one CPU on average.
 	loadBurst = 30 * time.Second
 	loadShare = 0.05
 	// readsPerSecond and readBurst bound what the ACM asks the API server for one namespace's Secrets and Services.
@@ -38,7 +38,8 @@ type namespace struct {
 	// policies and used are guarded by the registry's lock.
 	policies map[string]*worker
 	used     time.Time
-	// Each holds a token while one Policy is put in force, one is checked at apply, one download runs, or the gate does.
+	// These are locks for withToken. loading is held while a Policy is put in force, checking while a Policy is checked at apply,
+	// downloading during a download, and compiling while the gate runs.
 	loading, checking, downloading, compiling chan struct{}
 	// latest is the last content that passed the gate, and is guarded by compiling. A Policy that is checked at apply is usually loaded next.
 	latest *bundle.Loaded
@@ -123,8 +124,8 @@ func (n *namespace) loadContent(ctx context.Context, c *bundle.Content, last *bu
 			return n.latest, nil
 		}
 		o := n.registry.o
-		debt := -n.cpuLimiter().TokensAt(o.Clock.Now())
-		if debt > 0 && !await.Sleep(ctx, o.Clock, time.Duration(debt/loadShare)*time.Millisecond) {
+		overdrawnMillis := -n.cpuLimiter().TokensAt(o.Clock.Now())
+		if overdrawnMillis > 0 && !await.Sleep(ctx, o.Clock, time.Duration(overdrawnMillis/loadShare)*time.Millisecond) {
 			return nil, ctx.Err()
 		}
 		began := o.Clock.Now()

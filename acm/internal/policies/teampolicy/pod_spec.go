@@ -122,17 +122,18 @@ type podSpec struct {
 	tls        specTLS
 }
 
+// revisionOf returns the pod's set and its revision, in that order.
 func revisionOf(p *facts.Pod) [2]string { return [2]string{p.Set, p.Revision} }
 
 // candidatesForRevision returns a spec's own candidates, and then those of other sets: Sentinels or arbiters may name no password. It
 // leaves out an item that only another revision of its own set has, since a rollout is turning that on or off.
 func candidatesForRevision(spec podSpec, all []podSpec) []connection.Candidate {
-	changing := map[string]bool{}
+	inOwnSet := map[string]bool{}
 	var others []connection.Candidate
 	for _, other := range all {
 		for _, one := range other.candidates {
 			if other.revision[0] == spec.revision[0] {
-				changing[one.Main] = true
+				inOwnSet[one.Main] = true
 			} else {
 				others = append(others, one)
 			}
@@ -140,7 +141,7 @@ func candidatesForRevision(spec podSpec, all []podSpec) []connection.Candidate {
 	}
 	onlyInOtherRevision := func(one connection.Candidate) bool {
 		isSameItem := func(own connection.Candidate) bool { return own.Main == one.Main }
-		return changing[one.Main] && !slices.ContainsFunc(spec.candidates, isSameItem)
+		return inOwnSet[one.Main] && !slices.ContainsFunc(spec.candidates, isSameItem)
 	}
 	return slices.Concat(spec.candidates, slices.DeleteFunc(others, onlyInOtherRevision))
 }

@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// maxBehind is how many pods of a headless Service are listed.
-const maxBehind = 64
+// maxServicePods is how many pods of a headless Service are listed.
+const maxServicePods = 64
 
 // Reach lists what the Policies of all teams may reach beyond their namespaces: HOST:PORT, or *.DOMAIN:PORT.
 type Reach []string
@@ -109,7 +109,7 @@ func (n *namespace) addressesOf(ctx context.Context, name string) (map[string]st
 		return map[string]string{"": service.Spec.ClusterIP}, nil
 	}
 	pods, err := core.Pods(n.name).List(ctx, metav1.ListOptions{
-		LabelSelector: labels.Set(service.Spec.Selector).String(), FieldSelector: "status.phase=Running", Limit: maxBehind,
+		LabelSelector: labels.Set(service.Spec.Selector).String(), FieldSelector: "status.phase=Running", Limit: maxServicePods,
 	})
 	if err != nil {
 		return nil, err

@@ -141,7 +141,7 @@ func (r *Registry) policyWithoutFloor(key string) (judge.Bound, *decision.System
 		policy, fault := r.o.Bundles.Policy(key)
 		bound := judge.Bound{Policy: policy}
 		if hints := r.hintsOf(key); fault == nil && hints != nil {
-			bound.Team = access{registry: r, hints: hints, portGiven: givesPort(policy)}
+			bound.Team = access{registry: r, hints: hints, portGiven: setsPort(policy)}
 		}
 		return bound, fault
 	}

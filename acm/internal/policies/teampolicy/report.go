@@ -69,7 +69,7 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 			seen := collect.Once(ask.Patiently(ctx, reportPatience), r.o.Kinds, r.o.Clock, a, manifest, facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, name)})
 			mu.Lock()
 			defer mu.Unlock()
-			out.Members = append(out.Members, excuseSlow(memberSights(seen, asked.GetSets()), manifest, reportPatience)...)
+			out.Members = append(out.Members, clearEarlyTimeouts(memberSights(seen, asked.GetSets()), manifest, reportPatience)...)
 		})
 	}
 	all.Wait()
@@ -81,7 +81,7 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 func memberSights(seen *facts.Snapshot, sets map[string]string) (all []*acmv1.MemberSight) {
 	var failing string
 	for _, name := range sortedKeys(seen.Collectors()) {
-		if well, why := seen.Collectors()[name].Status(); !well {
+		if ok, why := seen.Collectors()[name].Status(); !ok {
 			failing = cmp.Or(failing, "collector "+name+": "+strings.TrimPrefix(why, "nothing is known: "))
 		}
 	}
@@ -97,9 +97,9 @@ func memberSights(seen *facts.Snapshot, sets map[string]string) (all []*acmv1.Me
 	return all
 }
 
-// excuseSlow clears the time-outs of members that took the connection, if the manifest allows them more time than the caller could wait.
+// clearEarlyTimeouts clears the time-outs of members that accepted the connection, if the manifest allows them more time than the caller could wait.
 // Such a member may well answer the collector that decisions use.
-func excuseSlow(members []*acmv1.MemberSight, m contract.Manifest, waited time.Duration) []*acmv1.MemberSight {
+func clearEarlyTimeouts(members []*acmv1.MemberSight, m contract.Manifest, waited time.Duration) []*acmv1.MemberSight {
 	var allowed time.Duration
 	for _, c := range m.Collectors {
 		allowed += c.Timeout // collect.Once runs them in turn

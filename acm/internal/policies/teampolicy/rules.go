@@ -19,7 +19,7 @@ const (
 	// library, and counts libraryWeight for that.
 	maxWeight     = 1 << 20
 	libraryWeight = 60 << 10
-	// maxSettings bounds the settings, which the ACM processes outside a sandbox.
+	// maxSettings bounds the size of checks, collectors, groups and overrides together, which the ACM processes outside a sandbox.
 	maxSettings = 32 << 10
 	// maxRecordings leaves room for kubectl apply, which keeps a copy of the Policy in at most 256 KiB of annotations.
 	maxRecordings = 128 << 10

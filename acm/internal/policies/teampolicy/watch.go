@@ -38,7 +38,7 @@ func (r *Registry) Run(ctx context.Context) error {
 		},
 		WatchFuncWithContext: all.Watch,
 	}, paged{}), &unstructured.Unstructured{}, 0)
-	absent := sync.OnceFunc(func() {
+	onCRDUnavailable := sync.OnceFunc(func() {
 		r.o.Log.Info("only bundles decide, since the CRD Policy is absent or may not be listed; apply config/crd and config/rbac")
 		synced()
 	})
@@ -47,7 +47,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	})
 	onWatchError := func(ctx context.Context, from *cache.Reflector, err error) {
 		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-			absent()
+			onCRDUnavailable()
 		} else {
 			cache.DefaultWatchErrorHandler(ctx, from, err)
 		}

@@ -17,11 +17,11 @@ import (
 
 const (
 	// firstRetry is the first wait after a source was unavailable, or the operator had not granted access to it yet. It doubles up to
-	// lastRetry.
+	// maxRetry.
 	firstRetry = time.Second
-	// lastRetry is the longest wait, and also the wait before refused rules are tried again: the heap may have grown for another reason, or
+	// maxRetry is the longest wait, and also the wait before refused rules are tried again: the heap may have grown for another reason, or
 	// another Policy may have been deleted.
-	lastRetry = time.Minute
+	maxRetry = time.Minute
 )
 
 // worker keeps one Policy loaded.
@@ -60,12 +60,12 @@ func (w *worker) keepLoaded(ctx context.Context) {
 			backOff = firstRetry
 			waitForChange(attempt)
 		case isMistake(err):
-			again, cancel := context.WithTimeout(attempt, lastRetry)
+			again, cancel := context.WithTimeout(attempt, maxRetry)
 			waitForChange(again)
 			cancel()
 		case await.Sleep(attempt, r.o.Clock, backOff):
-			backOff = min(2*backOff, lastRetry, pollInterval(p.Spec.Bundle))
-		default:
+			backOff = min(2*backOff, maxRetry, pollInterval(p.Spec.Bundle))
+		default: // the sleep was interrupted
 			backOff = firstRetry
 		}
 		interrupt()
@@ -111,7 +111,8 @@ func (w *worker) tryLoad(ctx context.Context, p *v1alpha1.Policy) (waitForChange
 	}
 	if err != nil && ctx.Err() == nil {
 		w.restoreLastGood(ctx, p)
-		// Rules are not tried until the bundle that they extend is loaded. Steps wait for that, which they must not in Observe mode.
+		// While the extended bundle is loading, no result is published, and steps without last good rules wait. In mode Observe no
+		// step may wait, so the error is published.
 		if !errors.Is(err, errLoading) || p.Spec.Mode == v1alpha1.PolicyObserve {
 			w.publishResult(p, nil, err)
 		}
