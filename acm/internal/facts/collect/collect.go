@@ -149,13 +149,13 @@ func (a *Application) kubernetesSink(team credentials.Team) func(facts.Changes) 
 	}
 }
 
-// withGone returns the rows, and a nil row for each name that only the table still has.
-func withGone[V any](there map[string]*V, known *facts.Table[V]) map[string]*V {
+// withGone returns the current rows, and a nil row for each name that only the known table has. A nil row makes the store remove that name.
+func withGone[V any](current map[string]*V, known *facts.Table[V]) map[string]*V {
 	rows := map[string]*V{}
 	for name := range known.All() {
 		rows[name] = nil
 	}
-	maps.Copy(rows, there)
+	maps.Copy(rows, current)
 	return rows
 }
 

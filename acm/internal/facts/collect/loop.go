@@ -48,7 +48,8 @@ func (l *loop) stopAndWait() {
 	<-l.done
 }
 
-// runUntilStopped collects at the interval until ctx ends. It doubles the wait after each failure, up to MaxBackOff.
+// runUntilStopped collects at the interval until ctx ends. It doubles the wait after each failure,
+// up to MaxBackOff or the collector's own interval, whichever is longer.
 func (l *loop) runUntilStopped(ctx context.Context) {
 	defer close(l.done)
 	defer l.kept.Drop()
@@ -59,7 +60,7 @@ func (l *loop) runUntilStopped(ctx context.Context) {
 	for {
 		select {
 		case <-listed:
-			listed = nil // this collection sees all pods
+			listed = nil // this collection sees all pods, so the closed channel must not end the next wait
 		default:
 		}
 		began := l.o.Clock.Now()
@@ -132,8 +133,8 @@ func (l *loop) tryCollect(ctx context.Context, began time.Time, mayRepeat bool) 
 		l.closeCollector()
 		return errors.New("the ACM has no recent update from the API server, so it does not query the pods: their IP addresses may have been reused")
 	}
-	settings, shown, err := withCredentials(ctx, l.team, l.ref, l.name, pods, l.spec.Settings)
-	if err != nil || !shown.Same(l.credentials) {
+	settings, folder, err := withCredentials(ctx, l.team, l.ref, l.name, pods, l.spec.Settings)
+	if err != nil || !folder.Same(l.credentials) {
 		l.closeCollector() // its connections use the old credentials
 	}
 	if err != nil {
@@ -141,7 +142,7 @@ func (l *loop) tryCollect(ctx context.Context, began time.Time, mayRepeat bool) 
 	}
 	if l.collector == nil {
 		l.collector = l.kind(l.ref, settings)
-		l.credentials = shown
+		l.credentials = folder
 	}
 	ctx, end := memory.Replies.Allow(ctx, l.ref.Namespace)
 	defer end()
@@ -150,7 +151,7 @@ func (l *loop) tryCollect(ctx context.Context, began time.Time, mayRepeat bool) 
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	if learnLogins(l.team, l.ref, l.name, shown, pods, found) && mayRepeat {
+	if learnLogins(l.team, l.ref, l.name, folder, pods, found) && mayRepeat {
 		return errOtherLogin
 	}
 	if err := l.kept.Replace(memory.AllowanceOf(ctx).Spent()); err != nil {

@@ -49,7 +49,7 @@ func Once(ctx context.Context, kinds map[string]collectorapi.Kind, clk clock.Pas
 func runCollectorOnce(
 	ctx context.Context, kind collectorapi.Kind, m contract.Manifest, a decision.ApplicationRef, name string, pods *facts.Snapshot, now time.Time,
 ) (found *facts.Facts, again bool, err error) {
-	settings, shown, err := withCredentials(ctx, m.Team, a, name, pods, m.Collectors[name].Settings)
+	settings, folder, err := withCredentials(ctx, m.Team, a, name, pods, m.Collectors[name].Settings)
 	if err != nil {
 		return nil, false, err
 	}
@@ -62,5 +62,5 @@ func runCollectorOnce(
 	if err != nil {
 		return found, false, err
 	}
-	return found, learnLogins(m.Team, a, name, shown, pods, found), nil
+	return found, learnLogins(m.Team, a, name, folder, pods, found), nil
 }

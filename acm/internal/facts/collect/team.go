@@ -36,7 +36,7 @@ func admitPods(team credentials.Team, a decision.ApplicationRef, pods map[string
 
 // learnLogins lets the team record which pods accepted their login.
 // It returns true if a pod has refused its login, and another one is ready. The team may be nil.
-func learnLogins(team credentials.Team, a decision.ApplicationRef, collector string, shown credentials.Folder, s *facts.Snapshot, found *facts.Facts) bool {
+func learnLogins(team credentials.Team, a decision.ApplicationRef, collector string, folder credentials.Folder, s *facts.Snapshot, found *facts.Facts) bool {
 	learner, learns := team.(credentials.Learner)
-	return learns && found != nil && learner.Learn(a, collector, shown, s.Pods(), found)
+	return learns && found != nil && learner.Learn(a, collector, folder, s.Pods(), found)
 }

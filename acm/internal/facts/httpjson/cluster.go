@@ -110,15 +110,15 @@ func (c *Collector) observeElection(members map[string]*facts.Member, found *clu
 		return c.election.Lose()
 	}
 	var leaders []string
-	known := false
+	anyRoleKnown := false
 	for pod, m := range members {
-		known = known || m.Role != ""
+		anyRoleKnown = anyRoleKnown || m.Role != ""
 		if m.Role == facts.RoleLeader {
 			leaders = append(leaders, pod)
 		}
 	}
 	switch {
-	case !known:
+	case !anyRoleKnown:
 		return c.election.Lose()
 	case len(leaders) == 1:
 		return c.election.Observe(leaders[0], 0, false, now)

@@ -35,14 +35,14 @@ func fieldsOf(t reflect.Type, except ...string) []string {
 func noSuchField(known []string) string { return "no such field; known: " + strings.Join(known, ", ") }
 
 // checkFields rejects a mapping that spells out a field which is not among the known ones.
-// With rows, the mapping's result is an object with one fact for each name.
-func (m Mapping) checkFields(path string, rows bool, known []string) error {
+// If keyed is true, the mapping's result is an object with one fact for each name, and each of those is checked.
+func (m Mapping) checkFields(path string, keyed bool, known []string) error {
 	result := shapeOf(m.query)
 	if result == nil {
 		return nil
 	}
 	found := []*facts.Shape{result}
-	if rows {
+	if keyed {
 		found = append(slices.Collect(maps.Values(result.Keys)), result.Rows)
 	}
 	for _, fact := range found {

@@ -35,7 +35,7 @@ func compileByField(source string) (map[string]*gojq.Code, error) {
 		return nil, err
 	}
 	fields := map[string]*gojq.Code{}
-	last := query
+	last := query // changing last below changes query, whose final stage it is
 	for last.Op == gojq.OpPipe {
 		last = last.Right
 	}
@@ -74,12 +74,12 @@ func (m Mapping) applyByField(ctx context.Context, answer any, v variables) (any
 	found := map[string]any{}
 	anyKnown := false
 	for name, code := range fields {
-		one, failed := firstResult(ctx, code, answer, v)
+		one, fieldErr := firstResult(ctx, code, answer, v)
 		object, _ := one.(map[string]any)
 		anyKnown = anyKnown || len(object) > 0
 		maps.Copy(found, object)
-		if failed != nil {
-			found[name] = failed
+		if fieldErr != nil {
+			found[name] = fieldErr
 		}
 	}
 	if !anyKnown {

@@ -51,8 +51,8 @@ func (c *collection) completeMembers(ctx context.Context, members map[string]*fa
 	return members
 }
 
-// dropImprovements removes the fields of a row that would make an unhealthy or unreachable member look better. Only its own
-// answer may do that. A known unhealthy member keeps a false for healthy or caught_up.
+// dropImprovements removes role, healthy and caught_up from the row of an unhealthy or unreachable member.
+// Only the member's own answer may make it look better. If the member is known to be unhealthy, the row keeps a false for healthy or caught_up.
 func dropImprovements(row map[string]any, m *facts.Member) {
 	unhealthy := m.Healthy != nil && !*m.Healthy
 	if !unhealthy && m.Unknown["healthy"] == "" {
@@ -68,42 +68,42 @@ func dropImprovements(row map[string]any, m *facts.Member) {
 
 // overwriteFields sets the member's fields that the row has, and returns the member. An invalid value makes its field unknown.
 func overwriteFields(m *facts.Member, row map[string]any) *facts.Member {
-	over, err := memberOf(row)
+	mapped, err := memberOf(row)
 	if err != nil {
 		return m
 	}
 	for field := range row {
 		delete(m.Unknown, field)
 	}
-	maps.Copy(m.Unknown, over.Unknown)
+	maps.Copy(m.Unknown, mapped.Unknown)
 	overwrites := func(field string) bool {
 		_, given := row[field]
-		return given || over.Unknown[field] != ""
+		return given || mapped.Unknown[field] != ""
 	}
 	if overwrites("healthy") {
-		m.Healthy = over.Healthy
+		m.Healthy = mapped.Healthy
 	}
 	if overwrites("caught_up") {
-		m.CaughtUp = over.CaughtUp
+		m.CaughtUp = mapped.CaughtUp
 	}
 	if overwrites("voter") {
-		m.Voter = over.Voter
+		m.Voter = mapped.Voter
 	}
 	if overwrites("persists") {
-		m.Persists = over.Persists
+		m.Persists = mapped.Persists
 	}
 	if overwrites("lag") {
-		m.Lag = over.Lag
+		m.Lag = mapped.Lag
 	}
 	if overwrites("connections") {
-		m.Connections = over.Connections
+		m.Connections = mapped.Connections
 	}
 	if overwrites("requests_per_second") {
-		m.RequestsPerSecond = over.RequestsPerSecond
+		m.RequestsPerSecond = mapped.RequestsPerSecond
 	}
 	if overwrites("role") {
-		m.Role = over.Role
+		m.Role = mapped.Role
 	}
-	m.DiskError = cmp.Or(over.DiskError, m.DiskError)
+	m.DiskError = cmp.Or(mapped.DiskError, m.DiskError)
 	return m
 }

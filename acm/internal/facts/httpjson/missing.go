@@ -22,19 +22,20 @@ var booleanFields = []string{"healthy", "caught_up", "voter"}
 // keyRead is a key of the answer that a mapping reads for a member's field.
 type keyRead struct {
 	key string
-	// unequal is true if the key is compared with != to a text or a number. Its absence then gives true, and not false.
-	unequal bool
+	// resultIfMissing is the field's value that counts as a guess if the answer lacks the key.
+	// It is true if the key is compared with != to a text or a number, and false for any other use.
+	resultIfMissing bool
 }
 
-// forgetGuesses makes each boolean of a member unknown whose value may only follow from a key that the answer lacks.
+// forgetGuesses makes a member's boolean unknown if the answer lacks a key that it reads, and its value is that key's resultIfMissing.
+// So it keeps a true that follows from a missing key in another way, as in `.sealed | not`.
 func (m Mapping) forgetGuesses(ctx context.Context, member *facts.Member, a answer) {
 	if a.mappedByStatus || ask.IsAsReleased(ctx) {
 		return
 	}
 	for field, value := range map[string]**bool{"healthy": &member.Healthy, "caught_up": &member.CaughtUp, "voter": &member.Voter} {
 		for _, read := range m.reads[field] {
-			// Without the key, a comparison with != gives true, and any other use gives false.
-			mayBeGuess := *value != nil && **value == read.unequal
+			mayBeGuess := *value != nil && **value == read.resultIfMissing
 			if !mayBeGuess || hasKey(a.value, read.key) {
 				continue
 			}
@@ -87,7 +88,7 @@ func readsOf(query *gojq.Query) map[string][]keyRead {
 	reads := map[string][]keyRead{}
 	for _, pair := range pairs {
 		for _, read := range append(readsIn(pair.Val), readsAround(query, pair)...) {
-			// The member's own fields are built once, at the end, and may have the names of the answer's keys.
+			// The query builds the member's own fields once, at the end. The answer may have keys of the same names, so that once does not count.
 			timesBuilt := built[read.key]
 			if slices.Contains(memberFields, read.key) {
 				timesBuilt--
@@ -188,7 +189,7 @@ func readsIn(q *gojq.Query) (reads []keyRead) {
 		case *gojq.Query:
 			if n.Op == gojq.OpNe && isLiteral(n.Right, gojq.TermTypeString, gojq.TermTypeNumber) {
 				for _, key := range keysIn(n.Left) {
-					reads = append(reads, keyRead{key: key, unequal: true})
+					reads = append(reads, keyRead{key: key, resultIfMissing: true})
 				}
 			}
 		}

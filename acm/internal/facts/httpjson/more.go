@@ -95,6 +95,7 @@ type moreResults struct {
 }
 
 // storeResult stores a value in raw, or an error in unknown. The path is made of the keys that are not empty: a name, a pod and an item.
+// It stores nothing for a nil value without an error.
 func (f *moreResults) storeResult(value any, err error, keys ...string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -120,14 +121,14 @@ func (f *moreResults) storeResult(value any, err error, keys ...string) {
 func (c *collection) queryMore(ctx context.Context, name string) {
 	q := c.settings.More[name]
 	answers := c.sendAll(ctx, q)
-	mapping, cancel := ask.Within(ctx, ask.Timeout)
+	mappingCtx, cancel := ask.Within(ctx, ask.Timeout)
 	defer cancel()
 	lists := map[string]ask.Answer[any]{}
 	for pod, a := range answers {
-		c.shards.addAnswer(mapping, q.Shards, pod, a)
+		c.shards.addAnswer(mappingCtx, q.Shards, pod, a)
 		list := ask.Answer[any]{Refused: a.Refused, Failure: a.Failure}
 		if a.Value != nil {
-			if value, err := a.Value.applyMapping(mapping, q.Raw); err != nil {
+			if value, err := a.Value.applyMapping(mappingCtx, q.Raw); err != nil {
 				list.Failure = bound.Reason(err)
 			} else {
 				list.Value = &value

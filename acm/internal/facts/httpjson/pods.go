@@ -129,7 +129,7 @@ func (c *Collector) mapMember(ctx context.Context, q *PodRequest, a answer) (*fa
 }
 
 // memberWithoutAnswer returns the member of a pod that did not answer. Every field that other pods report is unknown.
-// If the pod does not run or refuses the connection, the member is known to be unhealthy and behind.
+// If the pod does not run, or is not Ready and refuses the connection, the member is known to be unhealthy and behind.
 func (c *Collector) memberWithoutAnswer(a ask.Answer[answer]) *facts.Member {
 	m := &facts.Member{Unknown: map[string]string{}}
 	for field := range c.fields {

@@ -25,7 +25,8 @@ type mappingJob struct {
 	// Source is the jq program as a JSON string, as in the settings.
 	Source json.RawMessage `json:"Program"`
 	Answer json.RawMessage
-	Knows  variables
+	// Knows has the values of $pod, $item and $pods.
+	Knows variables
 	// ByField selects applyByField in place of applyTo.
 	ByField bool
 }

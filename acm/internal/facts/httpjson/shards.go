@@ -44,7 +44,7 @@ func (s *Settings) checkShards() error {
 type shardReports struct {
 	mu      sync.Mutex
 	byShard map[string][]*facts.Shard
-	// down has the pods without a process, and failures has the reasons why other answers are missing.
+	// down has Answer.Refused by pod, for the pods that are known not to serve. failures has the reasons why other answers are missing or unusable.
 	down     map[string]string
 	failures []string
 }
@@ -92,8 +92,8 @@ func shardsOf(ctx context.Context, m Mapping, a answer) (shards map[string]*fact
 }
 
 // mergeAll returns the merged shards.
-// Unless every running pod has answered, it returns nil and puts the reason into unknown, since any of them may have a shard's last copy.
-// It marks the shards of a member without a process as unknown.
+// If there is any failure, it returns nil and puts the reason into unknown, since the missing answer may list a shard's last copy.
+// A pod that is down is no failure: only the shards of its member become unknown.
 func (r *shardReports) mergeAll(members map[string]*facts.Member, unknown map[string]any) map[string]*facts.Shard {
 	if len(r.failures) > 0 {
 		unknown["shards"] = slices.Min(r.failures)
@@ -112,7 +112,7 @@ func (r *shardReports) mergeAll(members map[string]*facts.Member, unknown map[st
 }
 
 // mergeShard merges the reports about one shard. It takes every replica that a report names, and a leader only if they name a single one.
-// A copy is in sync if its pod runs, one report says so, and no report with in_sync says otherwise.
+// A copy is in sync if its pod is not down, one report says so, and no report with in_sync says otherwise.
 func (r *shardReports) mergeShard(reports []*facts.Shard) *facts.Shard {
 	s := &facts.Shard{Replicas: []string{}, InSync: []string{}, MinInSync: 1}
 	var leaders []string
@@ -130,9 +130,10 @@ func (r *shardReports) mergeShard(reports []*facts.Shard) *facts.Shard {
 		*list = slices.Compact(*list)
 	}
 	s.InSync = slices.DeleteFunc(s.InSync, func(pod string) bool {
-		return r.down[pod] != "" || slices.ContainsFunc(reports, func(report *facts.Shard) bool {
+		reportsOutOfSync := func(report *facts.Shard) bool {
 			return report.InSync != nil && slices.Contains(report.Replicas, pod) && !slices.Contains(report.InSync, pod)
-		})
+		}
+		return r.down[pod] != "" || slices.ContainsFunc(reports, reportsOutOfSync)
 	})
 	if len(leaders) == 1 {
 		s.Leader = leaders[0]

@@ -40,6 +40,7 @@ func trimForCache(object any) (any, error) {
 		volumes, mounts := dataVolumes(o)
 		p.Spec.Volumes = volumes
 		p.Spec.Containers = []corev1.Container{{Name: defaultContainer(o), Ports: namedPorts(o), VolumeMounts: mounts}}
+		// The statuses below are synthetic: one for isStopped, and nameless ones that only carry restart counts.
 		if isStopped(o) {
 			waiting := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{}}
 			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: defaultContainer(o), State: waiting}}
@@ -142,9 +143,9 @@ func assentAnnotations(annotations map[string]string) map[string]string {
 }
 
 // nodeFacts returns the facts of a node. It is schedulable unless it is cordoned, or has a taint that one of the sets does not tolerate.
-func nodeFacts(n *corev1.Node, pods tolerations) *facts.Node {
+func nodeFacts(n *corev1.Node, sets tolerations) *facts.Node {
 	f := &facts.Node{Zone: n.Labels[corev1.LabelTopologyZone], Maintenance: "none"}
-	f.Schedulable = !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, pods.repelledBy)
+	f.Schedulable = !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, sets.repelledBy)
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady {
 			f.Ready = c.Status == corev1.ConditionTrue

@@ -315,8 +315,8 @@ func (s *Source) nodeUpdated(was, is any) {
 }
 
 func (s *Source) allSubscriptions(yield func(*subscription) bool) {
-	for _, views := range s.subscriptions {
-		for _, v := range views {
+	for _, subscriptions := range s.subscriptions {
+		for _, v := range subscriptions {
 			if !yield(v) {
 				return
 			}

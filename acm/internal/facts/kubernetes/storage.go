@@ -31,7 +31,7 @@ func isStopped(p *corev1.Pod) bool {
 }
 
 // dataVolumes returns the PVCs and emptyDirs that the pod's containers can write to, without their details, and the mounts of those.
-// It returns nothing for a pod without such a PVC. A generic ephemeral volume is no PVC here, since it is deleted with the pod.
+// It returns nothing for a pod without such a PVC. A generic ephemeral volume counts as an emptyDir, since it is deleted with the pod.
 func dataVolumes(p *corev1.Pod) (volumes []corev1.Volume, mounts []corev1.VolumeMount) {
 	hasPVC := false
 	for i := range p.Spec.Volumes {
@@ -77,8 +77,10 @@ func writableMounts(p *corev1.Pod, volume string) (mounts []corev1.VolumeMount) 
 // storageOf returns the values of facts.Pod.Ephemeral and facts.Pod.Mounts.
 func storageOf(p *corev1.Pod) (ephemeral bool, isPVCAt map[string]bool) {
 	volumes, mounts := dataVolumes(p)
-	if !slices.ContainsFunc(volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }) {
-		return len(volumes) == 0, nil
+	hasPVC := len(volumes) > 0 // dataVolumes returns emptyDirs only beside a PVC
+	hasEmptyDir := slices.ContainsFunc(volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
+	if !hasEmptyDir {
+		return !hasPVC, nil
 	}
 	isPVCAt = map[string]bool{}
 	for _, m := range mounts {

@@ -137,11 +137,11 @@ func (w *watchState) listWatchFor(resource string, client rest.Interface, label 
 			return list, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			lists := o.SendInitialEvents != nil && *o.SendInitialEvents
-			if lists && w.pagesOnly(resource) {
+			isStreamedList := o.SendInitialEvents != nil && *o.SendInitialEvents
+			if isStreamedList && w.pagesOnly(resource) {
 				return nil, errNoStream
 			}
-			if lists {
+			if isStreamedList {
 				o.ResourceVersion = ""
 			}
 			return w.startChainedWatch(ctx, resource, o.ResourceVersion, func(ctx context.Context, version string) (watch.Interface, error) {
@@ -261,8 +261,9 @@ func (s *chainedWatch) forwardOne(i watch.Interface, began time.Time) (canContin
 }
 
 // recordEvent records the watch's progress, and reports whether the event ends a streamed list.
-// A bookmark proves that everything before the watch's start was delivered. The informer delivers a list's objects only after its end.
-// So only the end of the first list is such a proof, since no subscription gets facts before that delivery.
+// A bookmark during a watch proves that everything before the watch's start was delivered.
+// The bookmark that ends a list does not, since the informer delivers the list's objects only afterwards.
+// The end of the first list counts anyway, since no subscription gets facts before that delivery.
 func (s *chainedWatch) recordEvent(e watch.Event, began time.Time) (listEnded bool) {
 	o, ok := e.Object.(metav1.Object)
 	if !ok || e.Type == watch.Error {

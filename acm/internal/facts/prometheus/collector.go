@@ -56,7 +56,7 @@ func memberOf(fields map[string]string, value func(field string) (float64, error
 			m.Unknown[field] = err.Error()
 			continue
 		}
-		truth := number != 0
+		isTrue := number != 0
 		switch field {
 		case "requests_per_second":
 			m.RequestsPerSecond = &number
@@ -65,11 +65,11 @@ func memberOf(fields map[string]string, value func(field string) (float64, error
 		case "lag":
 			m.Lag = &number
 		case "healthy":
-			m.Healthy = &truth
+			m.Healthy = &isTrue
 		case "caught_up":
-			m.CaughtUp = &truth
+			m.CaughtUp = &isTrue
 		case "voter":
-			m.Voter = &truth
+			m.Voter = &isTrue
 		}
 	}
 	return m

@@ -24,7 +24,7 @@ func seriesOf(selector string) (*series, error) {
 	families, err := parseTextFormat(strings.NewReader(selector+" 1\n"), model.LegacyValidation)
 	if err == nil && !strings.Contains(selector, "\n") {
 		for name, family := range families {
-			// The parser also takes quoted names, and for a number at the end the value is a timestamp.
+			// Reject two forms that the parser accepts: a quoted name, and a number after the selector, which makes the appended 1 a timestamp.
 			m := family.GetMetric()[0]
 			if m.TimestampMs == nil && strings.HasPrefix(selector, name) {
 				return &series{selector: selector, name: name, labels: labelsOf(m)}, nil
@@ -99,7 +99,8 @@ func (p metricFamilies) selectList(s *series, now time.Time) ([]any, error) {
 	return rows, nil
 }
 
-// numberOf returns a metric's value. It fails if the value is older than lookback, or not finite.
+// numberOf returns an untyped metric's value. It fails if the value is older than lookback, or not finite.
+// A metric that was parsed with its TYPE line reads as 0; lineFilterFor drops those lines.
 func numberOf(m *dto.Metric, now time.Time) (float64, error) {
 	at := time.UnixMilli(m.GetTimestampMs())
 	if m.TimestampMs != nil && now.Sub(at) > lookback {

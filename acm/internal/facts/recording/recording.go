@@ -23,7 +23,7 @@ type Recording struct {
 	Time        int64  `json:"time,omitempty"`
 	Namespace   string `json:"namespace,omitempty"`
 	Application string `json:"application,omitempty"`
-	// Pods may leave out those with an answer. Nothing listens in a pod without one.
+	// Pods need not list a pod that an answer names. A listed pod without an answer may refuse connections: see acceptsConnections.
 	Pods    map[string]Pod `json:"pods,omitempty"`
 	Answers []Answer       `json:"answers"`
 }
@@ -31,7 +31,7 @@ type Recording struct {
 // Pod is a pod's state in Kubernetes at the time of the recording.
 type Pod struct {
 	IP string `json:"ip,omitempty"`
-	// Ready defaults to whether the pod has an answer.
+	// Ready defaults to whether the pod accepts connections.
 	Ready  *bool             `json:"ready,omitempty"`
 	Groups map[string]string `json:"groups,omitempty"`
 }

@@ -15,7 +15,7 @@ func (r Recording) WhyUnknown(ctx context.Context, m contract.Manifest) ([]strin
 	if err != nil {
 		return nil, err
 	}
-	pathOf := map[string]string{} // one failure makes several fields unknown
+	pathOf := map[string]string{} // the first path of each reason, since one failure makes several fields unknown
 	var note func(path string, why any)
 	note = func(path string, why any) {
 		switch why := why.(type) {

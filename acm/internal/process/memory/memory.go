@@ -63,17 +63,18 @@ func Watch(done <-chan struct{}, maxGrowth uint64) error {
 // measureGrowth returns a function that returns how much the heap has grown since this call. That function collects garbage at least
 // every step bytes.
 func measureGrowth(step uint64) func() uint64 {
-	begun := liveHeap()
-	seen := heapWithGarbage()
-	before := totalAllocated()
+	liveAtStart := liveHeap()
+	heapAtLastGC := heapWithGarbage()
+	allocatedAtStart := totalAllocated()
 	return func() uint64 {
 		// With a high GOGC it may be long before a collection separates garbage from what is in use.
-		if heapWithGarbage() > seen+step {
+		if heapWithGarbage() > heapAtLastGC+step {
 			runtime.GC()
-			seen = heapWithGarbage()
+			heapAtLastGC = heapWithGarbage()
 		}
-		// A collection also finds what others took between the last one and the beginning.
-		return min(max(liveHeap(), begun)-begun, totalAllocated()-before)
+		// liveAtStart dates from an earlier garbage collection, so liveGrowth may include what was allocated before the start.
+		liveGrowth := max(liveHeap(), liveAtStart) - liveAtStart
+		return min(liveGrowth, totalAllocated()-allocatedAtStart)
 	}
 }
 

@@ -25,7 +25,7 @@ var (
 // Replies is the Pool of this process.
 var Replies = &Pool{}
 
-// Pool bounds the sum of the collections that run at once, and that of the facts which outlast them.
+// Pool bounds the memory of all collections that run at once, and separately the memory of the facts that are kept after them.
 type Pool struct{ running, kept quota.Usage }
 
 // Allow returns a context with an Allowance for one collection of the namespace. The returned function releases all that it has spent,

@@ -70,7 +70,8 @@ func Serve(handlers map[string]Handler) {
 	debug.SetMaxStack(maxStack)
 	debug.SetGCPercent(300)
 	debug.SetMemoryLimit(Memory * 2 / 3)
-	if err := limitProcess(Memory*uint64(c.factor), os.Getenv(sandboxEnv) == "true"); err != nil {
+	lowPriority := os.Getenv(sandboxEnv) == "true"
+	if err := limitProcess(Memory*uint64(c.factor), lowPriority); err != nil {
 		exitWithError("the sandbox cannot limit itself: %v", err)
 	}
 	go c.readFromParent()

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// A namespace that uses more than cpuShare of a CPU, after cpuBurst at once, is a suspect too.
+	// A namespace also becomes a suspect if it exceeds a rate limit on CPU time: cpuShare of a CPU, with a burst of cpuBurst.
 	cpuShare = 0.25
 	cpuBurst = 10 * time.Second
 	// suspectFor is how long a namespace stays a suspect.
@@ -51,10 +51,11 @@ type Job struct {
 	Answer func(query json.RawMessage) (any, error)
 }
 
-// lane is a process with its queue. Go serves the goroutines that wait for a channel in order.
+// lane is a shared process. The goroutines that wait for token are its queue, since Go serves them in order.
 type lane struct {
 	token chan struct{}
-	low   bool
+	// low is true if the process runs at low priority.
+	low bool
 	// process and idle are guarded by token.
 	process *process
 	idle    clock.Timer
@@ -64,13 +65,15 @@ type lane struct {
 type team struct {
 	// queued lets one job for each handler wait in a lane.
 	queued map[string]chan struct{}
-	cpu    *rate.Limiter
+	// cpu has one token for each microsecond of CPU time.
+	cpu *rate.Limiter
 	// suspectUntil is when the namespace may use the ordinary lanes again.
 	suspectUntil time.Time
-	// culprit is the CodeID of the last job that ended a process. It did so at stopped with the error why, and is refused for refusal.
+	// culprit is the CodeID of the last job that ended a process. stopped is when that happened, and why is the job's error.
 	culprit string
 	stopped time.Time
 	why     error
+	// refusal is for how long after stopped the culprit's jobs are refused.
 	refusal time.Duration
 }
 

@@ -44,7 +44,8 @@ func TimeLimit(ctx context.Context, usual time.Duration) time.Duration {
 	return max(usual, timeout)
 }
 
-// Within limits other work of a collection, such as a mapping. The limit is least, or that of the collection's requests if it is longer.
+// Within returns a context with a time limit for other work of a collection, such as a mapping.
+// The limit is the longest of least, the collector's timeout, and the time that is left under Patiently.
 func Within(ctx context.Context, least time.Duration) (context.Context, context.CancelFunc) {
 	p, _ := ctx.Value(patienceKey{}).(patience)
 	return context.WithTimeout(ctx, max(TimeLimit(ctx, least), time.Until(p.end))) //nolint:forbidigo // as above

@@ -35,7 +35,7 @@ func (t *Tracker) ByMajority(leader string, term int64, answering, voters int, n
 	return t.Observe(leader, term, answering > voters/2, now)
 }
 
-// Lose returns an unknown election and resets the tracker: the next leader counts as new.
+// Lose returns nil, which is an unknown election, and resets the tracker: the next leader counts as new.
 func (t *Tracker) Lose() *facts.Election {
 	*t = Tracker{}
 	return nil

@@ -118,8 +118,8 @@ func ByAddress[M any, ID comparable](podOf map[ID]string, pods *facts.Table[fact
 	}
 }
 
-// Replacement returns the name of the newest replacement if the address is the host name of a pod that is gone. With
-// identity: Index a replacement keeps the host name. Any other address is returned as it is.
+// Replacement returns the name of the newest replacement if the address is the host name of a pod that is gone.
+// With the setting `identity: Index`, a replacement keeps the host name. Any other address is returned as it is.
 func Replacement(pods *facts.Table[facts.Pod], address string) string {
 	label := Label(address)
 	if p := pods.Get(label); p != nil && !p.Missing() {

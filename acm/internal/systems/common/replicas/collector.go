@@ -49,7 +49,8 @@ type topology struct {
 	servers    map[string]*Server
 	unanswered map[string]ask.Answer[Server]
 
-	// primaries has the rows of all primaries. primary is the only one, or the last one while it is down. It is empty if there are several.
+	// primaries has the rows of all primaries. primary is the only one, or the last one while it is down.
+	// primary is empty if there are several, or none is known.
 	primaries []string
 	primary   string
 	// podlessPrimaries has the primaries without a pod. The value is true if a replica streams from that primary.
@@ -123,9 +124,9 @@ func (l *topology) rawFacts(volatile bool) map[string]any {
 		raw["volatile"] = volatile
 	}
 	slots := map[string]any{}
-	for pod, r := range l.servers {
-		if r.Source != nil && r.Source.Slot != "" {
-			slots[pod] = r.Source.Slot
+	for pod, s := range l.servers {
+		if s.Source != nil && s.Source.Slot != "" {
+			slots[pod] = s.Source.Slot
 			raw["slots"] = slots
 		}
 	}

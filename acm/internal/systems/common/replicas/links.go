@@ -19,19 +19,20 @@ type podlessLink struct {
 	source *Server
 }
 
-// findLinks assigns each link to a pod, or to a row of its own.
+// findLinks assigns each link to a pod, or to a row of its own. A link gets neither if it had a pod in the last collection,
+// or if it is new and may belong to a pod that does not answer.
 func (l *topology) findLinks(p *podless, now float64) {
 	l.links = map[string]Link{}
 	l.podlessLinks = map[string]podlessLink{}
-	var open []podlessLink
+	var unassigned []podlessLink
 	for _, pod := range sortedKeys(l.servers) {
 		for _, link := range l.servers[pod].Links {
-			open = append(open, podlessLink{link, l.servers[pod]})
+			unassigned = append(unassigned, podlessLink{link, l.servers[pod]})
 		}
 	}
-	open = open[:min(len(open), bound.MaxMembers)]
+	unassigned = unassigned[:min(len(unassigned), bound.MaxMembers)]
 	ours := map[string]bool{}
-	open = slices.DeleteFunc(open, func(s podlessLink) bool {
+	unassigned = slices.DeleteFunc(unassigned, func(s podlessLink) bool {
 		pod := l.podOf(s.Link)
 		if pod != "" {
 			l.links[pod] = s.Link
@@ -39,10 +40,10 @@ func (l *topology) findLinks(p *podless, now float64) {
 		}
 		return pod != ""
 	})
-	open = l.guessLinks(open, p, ours)
+	unassigned = l.guessLinks(unassigned, p, ours)
 	// A new link may belong to a pod that does not answer. It gets no row, since that pod already blocks the other pods' steps.
 	unansweredPods := len(l.unanswered)
-	for _, s := range open {
+	for _, s := range unassigned {
 		switch {
 		case p.Ours[s.Key]:
 			ours[s.Key] = true
@@ -70,23 +71,23 @@ func (l *topology) podOf(link Link) string {
 	return pod
 }
 
-// guessLinks assigns the most likely of the open links to each connected replica that has no ID and no link yet. It returns the links
-// that are left. Guessing is necessary because behind a proxy all replicas have the same address, and charts give all the same name.
-func (l *topology) guessLinks(open []podlessLink, p *podless, ours map[string]bool) []podlessLink {
+// guessLinks assigns the most likely link to each connected replica that has no ID and no link yet. It returns the links that are left.
+// Guessing is necessary because behind a proxy all replicas have the same address, and charts give all the same name.
+func (l *topology) guessLinks(unassigned []podlessLink, p *podless, ours map[string]bool) []podlessLink {
 	for _, pod := range sortedKeys(l.servers) {
 		s := l.servers[pod]
 		_, hasLink := l.links[pod]
 		isConnected := s.Source != nil && s.Source.State != Cut
-		if hasLink || s.ID != "" || !isConnected || len(open) == 0 {
+		if hasLink || s.ID != "" || !isConnected || len(unassigned) == 0 {
 			continue
 		}
-		best := slices.MaxFunc(open, func(a, b podlessLink) int { return p.matchScore(a, s) - p.matchScore(b, s) })
+		best := slices.MaxFunc(unassigned, func(a, b podlessLink) int { return p.matchScore(a, s) - p.matchScore(b, s) })
 		l.links[pod] = best.Link
 		ours[best.Key] = true
-		at := slices.Index(open, best)
-		open = slices.Delete(open, at, at+1)
+		at := slices.Index(unassigned, best)
+		unassigned = slices.Delete(unassigned, at, at+1)
 	}
-	return open
+	return unassigned
 }
 
 // matchScore rates how likely a link is to belong to the replica. Each sign outweighs all later ones together.

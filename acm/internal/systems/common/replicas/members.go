@@ -15,15 +15,15 @@ func newMember(role facts.Role, healthy, caughtUp bool) *facts.Member {
 // buildMembers returns a member for each pod, and for each primary or replica without a pod.
 func (l *topology) buildMembers(p *podless) map[string]*facts.Member {
 	members := map[string]*facts.Member{}
-	for row := range p.Seen {
+	for row := range p.Seen { // the next loop overwrites those that are still connected
 		members[row] = newMember(facts.RoleFollower, false, false)
 		members[row].SetUnknown("no pod of the application runs this replica, and it is no longer connected", "lag")
 	}
 	for row, s := range l.podlessLinks {
 		members[row] = l.podlessMember(s)
 	}
-	for row, hasReplica := range l.podlessPrimaries {
-		members[row] = l.asPrimary(newMember("", hasReplica, hasReplica))
+	for row, isStreaming := range l.podlessPrimaries {
+		members[row] = l.asPrimary(newMember("", isStreaming, isStreaming))
 	}
 	for pod, a := range l.unanswered {
 		members[pod] = l.unansweredMember(pod, a)
@@ -147,7 +147,7 @@ func (l *topology) lagOf(pod string, s *Server) (Lag, bool) {
 // If the primary has not answered, the last hop counts only what the replica has received and not applied.
 func (l *topology) bytesBehindPrimary(s *Server) (float64, bool) {
 	sum := 0.0
-	for range l.servers {
+	for range l.servers { // only bounds the number of hops, since replicas may form a cycle
 		source := l.serverOfLog(s.Source.Log)
 		if source == nil {
 			bytes, known := bytesBehind([]Position{s.Source.Received}, s.Source.Applied)
@@ -176,7 +176,8 @@ func sourceListsReplica(source *Server, id string) bool {
 }
 
 // podlessMember returns the member of a replica without a pod, from what its source reports. The replica may be delayed on purpose,
-// so it is caught up once it has received the log, applied or not.
+// so it is caught up once it has received the log, applied or not. If the source reports neither a lag nor a position,
+// the replica counts as caught up unless it receives a full copy.
 func (l *topology) podlessMember(s podlessLink) *facts.Member {
 	m := newMember(facts.RoleFollower, true, !s.Copying)
 	if s.Lag != nil {

@@ -21,10 +21,10 @@ func (l *topology) findPrimary(last string, rivals []string) {
 	primaryAnswers := len(l.primaries) > 0
 	l.addFormerPrimaries()
 	// Replicas may know one source by several hosts.
-	logs := map[string]bool{}
+	countedLogs := map[string]bool{}
 	for _, source := range l.unansweredSources() {
-		if source.State == Streaming && !logs[source.Log] {
-			logs[source.Log] = true
+		if source.State == Streaming && !countedLogs[source.Log] {
+			countedLogs[source.Log] = true
 			l.addSource(source, last, primaryAnswers)
 		}
 	}
@@ -63,8 +63,8 @@ func (l *topology) addFormerPrimaries() {
 	}
 }
 
-// mayBeAheadOf reports whether a replica is refused a log that the primary has not simply purged. A replica that has never
-// received anything names no file.
+// mayBeAheadOf reports whether a replica may have data that the primary lacks: its source refuses the requested log, and that log
+// is not older than the files in the primary's Ends. It returns false for a replica that has never received anything, which names no file.
 func mayBeAheadOf(primary *Server, source *Source) bool {
 	if !source.LogRefused || source.Received.File == "" {
 		return false
@@ -81,17 +81,17 @@ func isOlderFile(file, other string) bool {
 }
 
 // unansweredSources returns the replicas' sources that are none of the answering pods.
-func (l *topology) unansweredSources() (roots []*Source) {
+func (l *topology) unansweredSources() (sources []*Source) {
 	for _, pod := range sortedKeys(l.servers) {
 		source := l.servers[pod].Source
 		if source == nil {
 			continue
 		}
 		if l.serverOfLog(source.Log) == nil && l.servers[match.Pod(l.pods, source.Host)] == nil {
-			roots = append(roots, source)
+			sources = append(sources, source)
 		}
 	}
-	return roots
+	return sources
 }
 
 // serverOfLog returns the answering server that serves the log, or nil if there is none.
@@ -106,6 +106,8 @@ func (l *topology) serverOfLog(log string) *Server {
 
 // addSource counts a source that has not answered, and from which a replica streams, as a primary. If another primary answers,
 // an unanswered pod is not counted: it is taken for a replica that passes the log on.
+// If no primary answers, a host that names no unanswered pod is taken for the last primary, provided that pod has not answered.
+// Otherwise such a host is not counted while some pod's state is unknown, unless it was the last primary.
 func (l *topology) addSource(source *Source, last string, primaryAnswers bool) {
 	row := l.unansweredPodAt(source.Host)
 	_, lastUnanswered := l.unanswered[last]

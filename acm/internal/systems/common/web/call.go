@@ -11,6 +11,7 @@ import (
 const maxCallBody = 1 << 20
 
 // Call sends a request for its effect, and returns the answer. It succeeds with a status of 2xx, or with an accepted one.
+// The Status is the result then, and the error for any other status.
 func (c *Client) Call(request *http.Request, accepted []int32) (*Status, error) {
 	small := *c
 	small.maxBody = maxCallBody

@@ -189,7 +189,7 @@ func Refusal(err error, codes ...int) *Status {
 }
 
 // fetchBody sends the request, through the context's Tap if there is one, and returns the body. For an HTTP status other than 200,
-// the error is a Status.
+// the error is a Status. wanted filters only a body from the network, and not one that a Tap replays.
 func (c *Client) fetchBody(request *http.Request, wanted func([]byte) bool) ([]byte, error) {
 	send := func() (int, []byte, error) { return c.roundTrip(request, wanted) }
 	if tap, hasTap := request.Context().Value(tapKey{}).(Tap); hasTap {
@@ -213,16 +213,16 @@ func (c *Client) fetchBody(request *http.Request, wanted func([]byte) bool) ([]b
 // roundTrip adds the headers and credentials to the request, sends it, and reads the body within the limits.
 func (c *Client) roundTrip(request *http.Request, wanted func([]byte) bool) (code int, text []byte, err error) {
 	secrets := c.secrets.To(Address(request.URL))
-	ownHeader := false
+	secretInHeader := false
 	for name, value := range c.headers {
-		ownHeader = ownHeader || HasSecret(value)
+		secretInHeader = secretInHeader || HasSecret(value)
 		value, err = withSecrets(value, secrets)
 		if err != nil {
 			return 0, nil, fmt.Errorf("header %s: %w", name, err)
 		}
 		request.Header.Set(name, value)
 	}
-	if !ownHeader {
+	if !secretInHeader {
 		if err := SetAuthorization(request, secrets); err != nil {
 			return 0, nil, err
 		}
