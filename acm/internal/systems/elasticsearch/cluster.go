@@ -45,15 +45,15 @@ func newCluster(answers map[string]ask.Answer[node], known map[string]*node) *cl
 
 // findMaster sets k.master to the pod whose node names itself as master, if more nodes name it than any other node, answering or not.
 func (k *cluster) findMaster() {
-	named := map[string]int{}
+	timesNamed := map[string]int{}
 	for _, a := range k.answers {
 		if a.Value != nil && a.Value.master != "" {
-			named[a.Value.master]++
+			timesNamed[a.Value.master]++
 		}
 	}
 	for pod, a := range k.answers {
 		n := a.Value
-		if n != nil && n.master == n.id && election.Wins(n.id, named) {
+		if n != nil && n.master == n.id && election.Wins(n.id, timesNamed) {
 			k.master = pod
 		}
 	}

@@ -52,7 +52,7 @@ func (c *Collector) buildFacts(pods *facts.Table[facts.Pod], answers map[string]
 }
 
 // dropMixedClusters discards all answers when they come from different clusters. A member may have begun a new cluster,
-// or a foreign pod may have a deleted pod's address.
+// or a foreign pod may have a deleted pod's address. It also updates c.mixed, the pods that have answered beside another cluster.
 func (c *Collector) dropMixedClusters(answers map[string]*answer) {
 	several := match.HasSeveralClusters(answers, func(a *answer) string {
 		if a.status == nil {

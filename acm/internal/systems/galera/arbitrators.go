@@ -29,13 +29,13 @@ func arbitratorsIn(status map[string]string) int {
 // arbitratorRows returns the arbitrators, in pods or elsewhere. A running pod is healthy only if the serving members
 // count it.
 func arbitratorRows(answers map[string]ask.Answer[member], arbitrators map[string]bool) map[string]*facts.Member {
-	counted, running := 0, 0
+	inComponent, runningPods := 0, 0
 	for pod, a := range answers {
 		switch {
 		case arbitrators[pod] && a.Refused == "":
-			running++
+			runningPods++
 		case !arbitrators[pod] && a.Value != nil && isServing(a.Value.status):
-			counted = max(counted, arbitratorsIn(a.Value.status))
+			inComponent = max(inComponent, arbitratorsIn(a.Value.status))
 		}
 	}
 	rows := map[string]*facts.Member{}
@@ -47,7 +47,7 @@ func arbitratorRows(answers map[string]ask.Answer[member], arbitrators map[strin
 		switch {
 		case a.Value == nil:
 			a.FillUnanswered(m)
-		case counted < running:
+		case inComponent < runningPods:
 			m.SetUnknown("no member counts it in its component", "healthy", "caught_up")
 		default:
 			m.Healthy = new(true)
@@ -55,7 +55,7 @@ func arbitratorRows(answers map[string]ask.Answer[member], arbitrators map[strin
 		}
 		rows[pod] = m
 	}
-	for i := range counted - running {
+	for i := range inComponent - runningPods {
 		rows[fmt.Sprintf("arbitrator-%d", i+1)] = &facts.Member{
 			Voter: new(true), Healthy: new(true), CaughtUp: new(true), Unknown: map[string]string{"lag": "it has no data"},
 		}

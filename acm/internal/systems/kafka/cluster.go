@@ -96,10 +96,10 @@ func (k *cluster) withReplacements(hosts []string) []string {
 // placeByFirstID places nodes by the annotation with the node number of each set's first pod. Of two pods with one index, the
 // replacement gets the node.
 func (k *cluster) placeByFirstID() {
-	first := map[string]int{}
+	firstIDOfSet := map[string]int{}
 	for _, p := range k.pods.All() {
 		if n, err := strconv.Atoi(p.Annotations[firstIDAnnotation]); err == nil {
-			first[p.Set] = n
+			firstIDOfSet[p.Set] = n
 		}
 	}
 	names := slices.SortedFunc(maps.Keys(maps.Collect(k.pods.All())), func(a, b string) int {
@@ -107,7 +107,7 @@ func (k *cluster) placeByFirstID() {
 	})
 	for _, name := range names {
 		p := k.pods.Get(name)
-		if n, counted := first[p.Set]; counted {
+		if n, hasFirstID := firstIDOfSet[p.Set]; hasFirstID {
 			k.placeIfFree(int32(n+p.Index), name)
 		}
 	}

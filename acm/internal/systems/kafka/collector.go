@@ -75,7 +75,7 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	if hidden := k.describeHiddenTopic(t); hidden != "" {
 		t = nil
 		whyNoTable = hidden
-	} else if t != nil {
+	} else if t != nil { // the table has every topic that was found on a disk
 		for pod, a := range k.answers {
 			l := c.listenerOf(s.Pods().Get(pod))
 			if a.Value != nil && disksDue(l) {

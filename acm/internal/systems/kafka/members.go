@@ -63,9 +63,9 @@ func (k *cluster) buildFacts(t *partitionTable, whyNoTable string) *facts.Facts 
 
 // addVotersWithoutPod adds a member for each voter that has no pod, and for each voter whose node has got a new disk.
 func (k *cluster) addVotersWithoutPod(members map[string]*facts.Member) {
-	for node, voter := range k.quorum.nodes {
-		if voter.voter && k.podOf[node] == "" {
-			m := &facts.Member{Unknown: map[string]string{}, Healthy: new(voter.fetchedRecently)}
+	for node, state := range k.quorum.nodes {
+		if state.voter && k.podOf[node] == "" {
+			m := &facts.Member{Unknown: map[string]string{}, Healthy: new(state.fetchedRecently)}
 			k.setQuorumState(m, node, false)
 			members[k.nodeName(node)] = m
 		}
@@ -170,11 +170,11 @@ func (k *cluster) followerState(pod string) (follower, bool) {
 // setHealth decides whether the pod's process is healthy. A node that refuses connections but reads the log is
 // recovering, or listens elsewhere.
 func (k *cluster) setHealth(m *facts.Member, pod string, a ask.Answer[report]) {
-	_, heard := k.followerState(pod)
+	_, fetchedRecently := k.followerState(pod)
 	switch {
 	case a.Value != nil, k.reading[pod]:
 		m.Healthy = new(true)
-	case a.Refused != "" && heard:
+	case a.Refused != "" && fetchedRecently:
 		m.Unknown["healthy"] = a.Refused + ", and the controllers heard from it a moment ago"
 	case a.Refused != "":
 		m.Healthy = new(false)

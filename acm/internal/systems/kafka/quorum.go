@@ -51,17 +51,17 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 	}
 	q := &quorum{leader: p.LeaderID, epoch: p.LeaderEpoch, nodes: map[int32]follower{}, replaced: map[int32]string{}, hosts: map[int32][]string{}}
 	// The leader's own last fetch is the current time on its clock, which also stamps the fetches of the others.
-	var now, end int64
+	var leaderTime, leaderEndOffset int64
 	for _, v := range p.CurrentVoters {
 		if v.ReplicaID == q.leader {
-			now = v.LastFetchTimestamp
-			end = v.LogEndOffset
+			leaderTime = v.LastFetchTimestamp
+			leaderEndOffset = v.LogEndOffset
 		}
 	}
-	if now <= 0 {
+	if leaderTime <= 0 {
 		return nil, errors.New("the reply to DescribeQuorum has no leader or no fetch times; Kafka 3.3 or newer is needed")
 	}
-	q.addReplicas(p, now, end)
+	q.addReplicas(p, leaderTime, leaderEndOffset)
 	for _, node := range r.Nodes {
 		for _, l := range node.Listeners {
 			q.hosts[node.NodeID] = append(q.hosts[node.NodeID], l.Host)
@@ -73,11 +73,11 @@ func quorumOf(r *kmsg.DescribeQuorumResponse) (*quorum, error) {
 // addReplicas fills q.nodes with the process that has each node's number now, and q.replaced with the voters that were superseded.
 // A dynamic quorum knows a replica by its number and the ID of its directory (KIP-853). So a node on a new disk is listed twice: as the
 // voter that it was, and as an observer. The leader forgets an observer after five minutes, and a voter only when it is removed.
-func (q *quorum) addReplicas(p kmsg.DescribeQuorumResponseTopicPartition, now, end int64) {
+func (q *quorum) addReplicas(p kmsg.DescribeQuorumResponseTopicPartition, leaderTime, leaderEndOffset int64) {
 	toFollower := func(s kmsg.DescribeQuorumResponseTopicPartitionReplicaState, voter bool) follower {
 		return follower{
-			voter: voter, lag: max(0, end-s.LogEndOffset), lastFetch: s.LastFetchTimestamp,
-			fetchedRecently: now-s.LastFetchTimestamp <= fetchTimeout, caughtUp: now-s.LastCaughtUpTimestamp <= fetchTimeout,
+			voter: voter, lag: max(0, leaderEndOffset-s.LogEndOffset), lastFetch: s.LastFetchTimestamp,
+			fetchedRecently: leaderTime-s.LastFetchTimestamp <= fetchTimeout, caughtUp: leaderTime-s.LastCaughtUpTimestamp <= fetchTimeout,
 		}
 	}
 	for _, s := range p.Observers {

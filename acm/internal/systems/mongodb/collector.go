@@ -90,11 +90,11 @@ func runningBackup(ctx context.Context, servers *client.Servers, address string)
 			CursorOpen bool `bson:"backupCursorOpen"`
 		} `bson:"storageEngine"`
 	}
-	short := bson.D{{Key: "serverStatus", Value: 1}}
-	for _, large := range []string{"locks", "metrics", "repl", "tcmalloc", "wiredTiger"} {
-		short = append(short, bson.E{Key: large, Value: 0})
+	statusCommand := bson.D{{Key: "serverStatus", Value: 1}}
+	for _, largeSection := range []string{"locks", "metrics", "repl", "tcmalloc", "wiredTiger"} {
+		statusCommand = append(statusCommand, bson.E{Key: largeSection, Value: 0})
 	}
-	if err := servers.Run(ctx, address, short, &server); err != nil {
+	if err := servers.Run(ctx, address, statusCommand, &server); err != nil {
 		return "", err
 	}
 	if !server.Engine.CursorOpen {

@@ -18,7 +18,8 @@ type replicaSets struct {
 	elections       map[string]election.Tracker
 }
 
-// groupBySet assigns each pod to one replica set, and returns the sets by name. Pods that no set lists go to the first.
+// groupBySet assigns each pod to one replica set, and returns the sets by name. Pods that no set lists go to the first set by name.
+// But an unanswered pod stays in its last set while no member of that set answers.
 func (all *replicaSets) groupBySet(pods *facts.Table[facts.Pod], answers map[string]ask.Answer[member]) map[string]*replicaSet {
 	podOf := match.ByAnswer(all.hosts, answers, func(a ask.Answer[member]) string {
 		if a.Value == nil {

@@ -17,7 +17,7 @@ const maxMembers = 9
 type podlessTracker struct {
 	// known has the UUID that each pod reported last.
 	known map[string]string
-	// Podless has UUIDs as keys and as rows.
+	// Podless identifies a member by its UUID, both as the key and as the name of the row.
 	match.Podless
 }
 

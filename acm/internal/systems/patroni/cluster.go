@@ -74,12 +74,13 @@ func dropIfSeveralClusters(pods *facts.Table[facts.Pod], answers map[string]ask.
 // hasTwoLeaderLocks reports whether two members hold a lock each, and neither one's store lists the other. A scope is unique only
 // within one namespace of one store (dcs/__init__.py, _base_path), so a standby cluster may have that of its source.
 func hasTwoLeaderLocks(pods *facts.Table[facts.Pod], members map[string]*member) bool {
-	lacks := func(holder *member, pod string) bool {
+	// Only the holder of a lock has Registered, so storeOmits is false for any other member.
+	storeOmits := func(holder *member, pod string) bool {
 		return len(holder.Registered) > 0 && !slices.ContainsFunc(holder.Registered, func(r storedMember) bool { return match.Pod(pods, r.Name) == pod })
 	}
 	for pod, m := range members {
 		for otherPod, other := range members {
-			if pod != otherPod && lacks(m, otherPod) && lacks(other, pod) {
+			if pod != otherPod && storeOmits(m, otherPod) && storeOmits(other, pod) {
 				return true
 			}
 		}
@@ -238,11 +239,11 @@ func (k *cluster) standbysNeeded(leader *member) int {
 		standbys, _ := s.Standbys.Int64() //nolint:errcheck // absent is 1
 		return int(max(1, standbys))
 	}
-	states := map[string]int{}
+	countByState := map[string]int{}
 	for _, state := range k.syncStates {
-		states[state]++
+		countByState[state]++
 	}
-	return max(states["sync"], cmp.Or(leader.Settings.standbysInNames(), states["quorum"]))
+	return max(countByState["sync"], cmp.Or(leader.Settings.standbysInNames(), countByState["quorum"]))
 }
 
 // neverSynchronous reports whether a replica could not take the place of a synchronous standby. One that streams from

@@ -16,18 +16,18 @@ type goal struct {
 // applyCommitGoals raises k.required to the commit index for queues whose metrics name some copies and omit others. A named copy may be
 // empty, and the metrics offer nothing to compare it with. The commit index costs one request for each queue. So it is read
 // once, and again when a copy has lost entries.
-func (p *progress) applyCommitGoals(k *cluster, committed func(queue) (float64, error)) {
+func (p *progress) applyCommitGoals(k *cluster, readCommitIndex func(queue) (float64, error)) {
 	goals := map[string]goal{}
 	for _, q := range k.queues {
-		least, mixed := k.lowestNamedIndex(q)
-		if !mixed {
+		least, hasOldAndNewCopies := k.lowestNamedIndex(q)
+		if !hasOldAndNewCopies {
 			continue
 		}
 		key := q.fullName()
 		g, known := p.goals[key]
 		lostEntries := g.reached && least < g.entry
 		if !known || lostEntries {
-			entry, err := committed(q)
+			entry, err := readCommitIndex(q)
 			if err != nil {
 				k.whyNoGoal[key] = fmt.Sprintf("cannot read the commit index of queue %s yet: %v", key, err)
 				continue
@@ -41,9 +41,9 @@ func (p *progress) applyCommitGoals(k *cluster, committed func(queue) (float64, 
 	p.goals = goals
 }
 
-// lowestNamedIndex returns the lowest log index of the queue's copies that were created by RabbitMQ 4.2 or later. mixed is true if
-// there are both such copies and older ones.
-func (k *cluster) lowestNamedIndex(q queue) (least float64, mixed bool) {
+// lowestNamedIndex returns the lowest log index of the queue's copies that were created by RabbitMQ 4.2 or later.
+// hasOldAndNewCopies is true if there are both such copies and older ones.
+func (k *cluster) lowestNamedIndex(q queue) (least float64, hasOldAndNewCopies bool) {
 	least = math.Inf(1)
 	omitted := false
 	for _, name := range q.Online {

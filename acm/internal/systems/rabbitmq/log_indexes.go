@@ -133,7 +133,7 @@ func (k *cluster) isCopyBehind(name string, q queue) bool {
 // podsWithUnknownProgress returns the pods of which it is unknown whether all copies are caught up, with the reason.
 func (k *cluster) podsWithUnknownProgress() map[string]string {
 	why := map[string]string{}
-	unnamed := map[string]int{}
+	unnamedCopies := map[string]int{}
 	for _, q := range k.queues {
 		for _, name := range q.Online {
 			pod := k.podOf[name]
@@ -150,8 +150,8 @@ func (k *cluster) podsWithUnknownProgress() map[string]string {
 			case named && k.whyNoGoal[q.fullName()] != "":
 				why[pod] = k.whyNoGoal[q.fullName()]
 			case !named && !reported.omitsOldCopies: // a copy that is omitted has kept its data
-				unnamed[pod]++
-				if unnamed[pod] > len(reported.indexes.unnamed) {
+				unnamedCopies[pod]++
+				if unnamedCopies[pod] > len(reported.indexes.unnamed) {
 					why[pod] = "it does not report the Raft log index of its copy of " + q.fullName()
 				}
 			}

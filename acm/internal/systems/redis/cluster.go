@@ -200,21 +200,21 @@ func (g *cluster) setRoleAndLag(m *facts.Member, t *node) {
 // buildShards returns a shard for each master with slots. A shard without a leader keeps its last state, less the pods that are gone.
 // So do all shards while the masters agree on no view.
 func (g *cluster) buildShards(last map[string]*facts.Shard) map[string]*facts.Shard {
-	now := map[string]*facts.Shard{}
+	shards := map[string]*facts.Shard{}
 	if g.view == nil {
 		for id, s := range last {
-			now[id] = &facts.Shard{Replicas: g.existingPods(s.Replicas), InSync: g.existingPods(s.InSync), MinInSync: s.MinInSync}
+			shards[id] = &facts.Shard{Replicas: g.existingPods(s.Replicas), InSync: g.existingPods(s.InSync), MinInSync: s.MinInSync}
 		}
 		if last == nil {
 			return nil
 		}
-		return now
+		return shards
 	}
 	for _, master := range g.view.Masters() {
 		id := slotsName(master.Slots)
-		now[id] = g.buildShard(master.ID, last[id])
+		shards[id] = g.buildShard(master.ID, last[id])
 	}
-	return now
+	return shards
 }
 
 // buildShard returns the shard of the master with the ID. last is the shard of the previous collection, and may be nil.

@@ -229,32 +229,32 @@ func (g *group) countLinkedReplicas() int {
 // buildShard returns the only shard. Without a master it keeps its last state, less the pods that are gone. It returns nil if
 // there has never been a master.
 func (g *group) buildShard(last *facts.Shard) *facts.Shard {
-	now := &facts.Shard{Replicas: []string{}, InSync: []string{}}
+	shard := &facts.Shard{Replicas: []string{}, InSync: []string{}}
 	for _, t := range g.targets {
 		if t.server.absent {
 			continue
 		}
-		now.Replicas = append(now.Replicas, t.pod)
+		shard.Replicas = append(shard.Replicas, t.pod)
 		if g.master == nil {
 			if last != nil && slices.Contains(last.InSync, t.pod) {
-				now.InSync = append(now.InSync, t.pod)
+				shard.InSync = append(shard.InSync, t.pod)
 			}
 			continue
 		}
 		if s := t.server.Value; s != nil && s.InSync(g.master.server.Value) {
-			now.InSync = append(now.InSync, t.pod)
+			shard.InSync = append(shard.InSync, t.pod)
 		}
 	}
 	switch {
 	case g.master != nil:
-		now.Leader = g.master.pod
-		now.MinInSync = g.master.server.Value.MinReplicas + 1
+		shard.Leader = g.master.pod
+		shard.MinInSync = g.master.server.Value.MinReplicas + 1
 	case last != nil:
-		now.MinInSync = last.MinInSync
+		shard.MinInSync = last.MinInSync
 	default:
 		return nil
 	}
-	return now
+	return shard
 }
 
 // hasIrreplaceableMaster reports whether the master has replicas, and the Sentinels would promote none of them. The Sentinel that

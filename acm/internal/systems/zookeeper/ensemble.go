@@ -109,7 +109,7 @@ func (c *Collector) updateConfiguration(e *ensemble) {
 	e.groups = c.groups
 }
 
-// matchPods finds the pods of the voters: by their answers, then by their addresses.
+// matchPods finds the pods of the voters: by their answers, then by their addresses. It also sets e.unidentified and e.newest.
 func (e *ensemble) matchPods(known map[string]string, pods *facts.Table[facts.Pod]) {
 	e.podOf = match.ByAnswer(known, e.answers, func(a ask.Answer[server]) string {
 		if a.Value == nil {
@@ -145,7 +145,7 @@ func (e *ensemble) isVoter(pod string) (votes, known bool) {
 	return false, len(e.voters) > 0 && !mayRunVoter
 }
 
-// votersWithoutPod returns the IDs of the voters that no pod can be running.
+// votersWithoutPod returns the IDs of the voters without a known pod. It leaves one out for each unidentified pod, which may run that voter.
 func (e *ensemble) votersWithoutPod() []string {
 	var ids []string
 	for _, id := range slices.Sorted(maps.Keys(e.voters)) {

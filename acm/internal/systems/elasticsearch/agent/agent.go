@@ -131,8 +131,8 @@ func (n *node) removeExclusion(ctx context.Context, s *client.Settings, id strin
 		return "", err
 	}
 	name := fmt.Sprint(s.Persistent[notePrefix+id])
-	left := slices.DeleteFunc(s.Excluded(), func(other string) bool { return other == name })
-	return name + " may get shards again", n.writeFilter(ctx, s, left, id, nil)
+	remaining := slices.DeleteFunc(s.Excluded(), func(other string) bool { return other == name })
+	return name + " may get shards again", n.writeFilter(ctx, s, remaining, id, nil)
 }
 
 // findUnneededExclusion returns the ID of a noted node that has left the cluster, or of the agent's own node if its step was canceled.
@@ -184,14 +184,15 @@ func (n *node) readSettings(ctx context.Context) (*client.Settings, error) {
 	return s, n.web.Get(ctx, n.web.URL(n.Server, "/_cluster/settings?flat_settings=true"), s)
 }
 
-// writeFilter sets the allocation filter and a node's note in one request. A nil noted deletes the note.
+// writeFilter sets the allocation filter and a node's note in one request. note is the node's name, or nil to delete the note.
+// The filter stays transient if it is transient in current, because a transient setting hides a persistent one.
 //
 // Settings have no version, so two agents can overwrite each other. If a name is lost that way, the policy requests it again.
 // If a removed name returns, a person must remove it; the policy reports that with elasticsearch.excluded.
-func (n *node) writeFilter(ctx context.Context, was *client.Settings, excluded []string, id string, noted any) error {
-	change := client.Settings{Persistent: map[string]any{notePrefix + id: noted}, Transient: map[string]any{}}
+func (n *node) writeFilter(ctx context.Context, current *client.Settings, excluded []string, id string, note any) error {
+	change := client.Settings{Persistent: map[string]any{notePrefix + id: note}, Transient: map[string]any{}}
 	layer := change.Persistent
-	if was.Transient[filter] != nil {
+	if current.Transient[filter] != nil {
 		layer = change.Transient
 	}
 	layer[filter] = nil

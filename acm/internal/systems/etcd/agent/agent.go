@@ -87,20 +87,20 @@ func (a *preparer) observeAndAct(ctx context.Context, choose func([]member) step
 // trackAnnounced updates a.announced from the open needs. It returns the sorted peer URLs whose need has been gone for UndoAfter.
 func (a *preparer) trackAnnounced(needs []need) (canceled []string) {
 	now := a.o.Clock.Now()
-	wanted := map[string]bool{}
+	requested := map[string]bool{}
 	for _, n := range needs {
 		url := n.Parameters.PeerURL
 		if n.Action == addMember && url != "" {
-			wanted[url] = true
+			requested[url] = true
 			a.announced[url] = time.Time{}
 		}
 	}
-	for url, gone := range a.announced {
+	for url, goneSince := range a.announced {
 		switch {
-		case wanted[url]:
-		case gone.IsZero():
+		case requested[url]:
+		case goneSince.IsZero():
 			a.announced[url] = now
-		case now.Sub(gone) >= a.o.UndoAfter:
+		case now.Sub(goneSince) >= a.o.UndoAfter:
 			canceled = append(canceled, url)
 		}
 	}

@@ -117,14 +117,14 @@ type listedMember struct {
 	ClientURLs []string `json:"clientURLs"`
 }
 
-// askPeers returns the first member list that has a known member, or else any list. It retries for a while, since a
-// lagging peer may not know a new member yet. It fails when no peer answers.
-func askPeers(ctx context.Context, o InitOptions, peers []string, known func(listedMember) bool) ([]listedMember, error) {
+// askPeers returns the first member list with a member for which isOwnMember is true. It retries for askPeersFor, since a
+// lagging peer may not know a new member yet, and then returns the last list that it got. It fails when no peer answers.
+func askPeers(ctx context.Context, o InitOptions, peers []string, isOwnMember func(listedMember) bool) ([]listedMember, error) {
 	secure, err := o.TLS.Config()
 	if err != nil {
 		return nil, err
 	}
-	var anyList []listedMember
+	var otherList []listedMember
 	failure := errors.New("there is no other member")
 	for began := o.Clock.Now(); len(peers) > 0 && o.Clock.Since(began) < askPeersFor; {
 		for _, url := range peers {
@@ -132,18 +132,18 @@ func askPeers(ctx context.Context, o InitOptions, peers []string, known func(lis
 			switch {
 			case err != nil:
 				failure = err
-			case slices.ContainsFunc(list, known):
+			case slices.ContainsFunc(list, isOwnMember):
 				return list, nil
 			default:
-				anyList = list
+				otherList = list
 			}
 		}
 		if !await.Sleep(ctx, o.Clock, statusTimeout) {
 			return nil, ctx.Err()
 		}
 	}
-	if anyList != nil {
-		return anyList, nil
+	if otherList != nil {
+		return otherList, nil
 	}
 	return nil, failure
 }

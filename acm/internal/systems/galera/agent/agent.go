@@ -89,7 +89,7 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 	defer stop()
 	tick := o.Clock.NewTicker(time.Second)
 	defer tick.Stop()
-	alone := o.Clock.Now() // since when no other member could begin the cluster, or when this one last asked to
+	waitingSince := o.Clock.Now() // since when no other member could begin the cluster, or when this one last asked to
 	var joiners joinQueue
 	for {
 		annotations, err = agent.Annotations(o.PodInfo)
@@ -98,9 +98,9 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 		}
 		peers := o.probePeers(ctx)
 		do, why := decideStart(report, annotations["galera-bootstrap"], peers)
-		if first := joiners.waitsFor(o.Pod, peers, o.Clock.Now()); len(first) > 0 {
+		if joinFirst := joiners.waitsFor(o.Pod, peers, o.Clock.Now()); len(joinFirst) > 0 {
 			do = wait
-			why = "a member runs, and others join it before this one: " + strings.Join(first, ", ")
+			why = "a member runs, and others join it before this one: " + strings.Join(joinFirst, ", ")
 		}
 		log.InfoIfChanged("next", "decided", "next", string(do), "why", why)
 		switch {
@@ -109,9 +109,9 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 		case do == begin:
 			return o.prepareBootstrap(ctx, *report.Position)
 		case do != askToBegin:
-			alone = o.Clock.Now()
-		case o.Clock.Since(alone) >= askToBeginAfter:
-			alone = o.Clock.Now()
+			waitingSince = o.Clock.Now()
+		case o.Clock.Since(waitingSince) >= askToBeginAfter:
+			waitingSince = o.Clock.Now()
 			if err := o.Evict(ctx); err != nil {
 				log.InfoIfChanged("asking", "cannot ask to begin the cluster", "error", err.Error())
 			}

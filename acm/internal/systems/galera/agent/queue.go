@@ -24,6 +24,7 @@ type joinQueue struct {
 }
 
 // waitsFor updates the queue from the peers, and returns the addresses of those that must join before this pod.
+// It returns nil while no member runs, and once all of them have had their headStart.
 func (q *joinQueue) waitsFor(pod string, peers map[string]peer, now time.Time) []string {
 	before := map[string]bool{}
 	runs := false

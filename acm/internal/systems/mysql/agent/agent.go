@@ -123,7 +123,8 @@ func isVersionRefusal(err error) bool {
 
 // ensureInGroup takes the next step that brings the own server into a group, or that completes its start there.
 func (m *member) ensureInGroup(ctx context.Context, _ []agent.Need[struct{}]) (string, error) {
-	since := m.alone
+	// Each round restarts the wait before asking to begin the group. Only a round that still waits for askToBeginAfter restores its start.
+	waitingSince := m.alone
 	m.alone = m.Clock.Now()
 	own, err := m.readState(ctx, m.Server)
 	switch {
@@ -155,8 +156,8 @@ func (m *member) ensureInGroup(ctx context.Context, _ []agent.Need[struct{}]) (s
 		return "joined: " + why, m.startGroupReplication(ctx, false, peers)
 	case do == begin:
 		return "began the group: " + why, m.startGroupReplication(ctx, true, nil)
-	case do == askToBegin && m.Clock.Since(since) < askToBeginAfter:
-		m.alone = since
+	case do == askToBegin && m.Clock.Since(waitingSince) < askToBeginAfter:
+		m.alone = waitingSince
 	case do == askToBegin:
 		return why, m.Evict(ctx)
 	}

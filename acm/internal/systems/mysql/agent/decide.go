@@ -29,15 +29,15 @@ const (
 
 // decideStart returns what a server outside the group does next, and why: see the package comment. peers are by address.
 func decideStart(own *client.State, bootstrap string, peers map[string]peer) (verb, string) {
-	var minority, ahead, unsure, silent []string
+	var minority, ahead, mayBeInGroup, unanswered []string
 	for _, address := range slices.Sorted(maps.Keys(peers)) {
 		p := peers[address]
 		switch {
 		case p.off:
-			silent = append(silent, address)
+			unanswered = append(unanswered, address)
 		case p.state == nil:
-			unsure = append(unsure, address)
-			silent = append(silent, address)
+			mayBeInGroup = append(mayBeInGroup, address)
+			unanswered = append(unanswered, address)
 		case p.state.HasMajority():
 			return join, "a member of the group is at " + address
 		case p.state.Own().Votes():
@@ -52,13 +52,13 @@ func decideStart(own *client.State, bootstrap string, peers map[string]peer) (ve
 		return wait, "the group has lost its majority, and these have not left it yet: " + strings.Join(minority, ", ")
 	case len(ahead) > 0:
 		return wait, "there is no group, and others go before this server: " + strings.Join(ahead, ", ")
-	case bootstrap == position && len(unsure) > 0:
-		return wait, "cannot determine whether there is a group at " + strings.Join(unsure, ", ")
+	case bootstrap == position && len(mayBeInGroup) > 0:
+		return wait, "cannot determine whether there is a group at " + strings.Join(mayBeInGroup, ", ")
 	case bootstrap == position:
 		return begin, "the policy has approved it, and there is no group"
-	case position == client.NoData && len(silent) > 0:
+	case position == client.NoData && len(unanswered) > 0:
 		// The first pod of a new set begins without being asked, and may only be slow.
-		return wait, "there is no group, this server has no data, and these do not answer: " + strings.Join(silent, ", ")
+		return wait, "there is no group, this server has no data, and these do not answer: " + strings.Join(unanswered, ", ")
 	}
 	return askToBegin, fmt.Sprintf("there is no group; it waits for the approval to begin one at %s", position)
 }

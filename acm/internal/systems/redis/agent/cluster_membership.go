@@ -18,16 +18,16 @@ func (a *clusterAgent) maintainMembership(ctx context.Context) (did string, err 
 		return "", err
 	}
 	v := m.View
-	idle := len(v.Self.Slots) == 0 && v.Self.Master == ""
+	hasNoRole := len(v.Self.Slots) == 0 && v.Self.Master == ""
 	isFirstMaster := a.o.Index < a.o.Masters
 	switch {
-	case idle && v.Assigned < client.AllSlots && isFirstMaster && a.mayBeginCluster():
+	case hasNoRole && v.Assigned < client.AllSlots && isFirstMaster && a.mayBeginCluster():
 		first, last := slotRange(a.o.Index, a.o.Masters)
 		did = fmt.Sprintf("takes slots %d to %d, since the application begins", first, last)
 		return did, a.sendCommand(ctx, a.o.Server, "CLUSTER", "ADDSLOTSRANGE", first, last)
 	case !v.OK:
 		return a.meetPeers(ctx, v)
-	case idle:
+	case hasNoRole:
 		return a.becomeReplica(ctx, v)
 	case a.isForgottenByMaster(ctx, v):
 		return a.meetAgain(ctx, v)

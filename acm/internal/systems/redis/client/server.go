@@ -47,7 +47,7 @@ func AskServer(ctx context.Context, c *Client) (*Server, error) {
 	return completeServer(ctx, c, text)
 }
 
-// completeServer adds the settings to the answer to INFO.
+// completeServer parses the answer to INFO, and adds the settings. If only the settings cannot be read, it returns both the server and the error.
 func completeServer(ctx context.Context, c *Client, text string) (*Server, error) {
 	s, err := ReadServer(text)
 	if err != nil {
