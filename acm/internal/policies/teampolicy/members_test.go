@@ -90,7 +90,7 @@ func TestNoMemberIsVisibleWhileNoneOfSeveralIsHealthy(t *testing.T) {
 	require.Equal(t, []string{""}, problems(false))
 }
 
-func TestExcuseSlow(t *testing.T) {
+func TestClearEarlyTimeouts(t *testing.T) {
 	remaining := func(problem string, timeout time.Duration) string {
 		m := contract.Manifest{Collectors: map[string]contract.CollectorSpec{"http": {Timeout: timeout}}}
 		return clearEarlyTimeouts([]*acmv1.MemberSight{{Problem: problem, Kind: kindOf(problem)}}, m, patience)[0].GetProblem()

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFleetingLeft(t *testing.T) {
+func TestTransientDelayLeft(t *testing.T) {
 	m, begin := &setState{}, time.Unix(1000, 0)
 	require.Equal(t, 2*time.Second, m.transientDelayLeft(begin, true))
 	require.Equal(t, time.Second, m.transientDelayLeft(begin.Add(time.Second), true), "further changes do not extend the wait")
