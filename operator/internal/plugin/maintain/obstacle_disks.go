@@ -72,5 +72,9 @@ func (s *survey) isOnDisksOf(volume *corev1.PersistentVolume, node string) bool 
 		used := slices.ContainsFunc(s.on[node], func(r *resident) bool { return slices.Contains(r.volumes, volume) })
 		return volume.Spec.HostPath != nil && used
 	}
-	return statefulpod.IsLocalTo(volume, node) && canAttach(volume, s.byName[node])
+	n := s.byName[node]
+	if n == nil { // the Node was deleted after the caller had chosen it
+		return false
+	}
+	return statefulpod.IsLocalTo(volume, node) && canAttach(volume, n)
 }

@@ -330,6 +330,12 @@ func TestLostDisks(t *testing.T) {
 			requireFinding(t, want, cluster.survey(t).roomFindings([]string{"a1"}))
 		}
 	})
+	t.Run("a deleted Node", func(t *testing.T) {
+		cluster := surveyedNodes("a2")
+		cluster.replaces = true
+		cluster.addVolumes(cluster.addPods("web", 1, "a1"), corev1.LabelHostname)
+		require.Empty(t, cluster.survey(t).obstaclesOn("a1"))
+	})
 	t.Run("the run leaves the node out", func(t *testing.T) {
 		cluster := surveyedNodes("a1 a2")
 		cluster.replaces = true
