@@ -9,7 +9,6 @@ import (
 )
 
 // lostDisksOn returns a finding for each PVC whose data is lost if the command replaces the node, and those of boundGuardedPodsOn.
-// A PVC counts as used only if a pod on the node has it and has not ended. Any other PVC gets a note, which does not stop the run.
 func (s *survey) lostDisksOn(node string) (findings []finding) {
 	if !s.replaces {
 		return nil
@@ -25,7 +24,7 @@ func (s *survey) lostDisksOn(node string) (findings []finding) {
 		pvc := volume.Spec.ClaimRef.Namespace + "/" + volume.Spec.ClaimRef.Name
 		at := slices.IndexFunc(s.on[node], func(r *resident) bool { return slices.Contains(r.volumes, volume) })
 		if at < 0 {
-			findings = append(findings, noteFinding("Replacing node %s loses the data of PVC %s, which no pod uses now. Copy it first if you need it.", node, pvc))
+			findings = append(findings, s.lostDiskOfAbsentPod(node, volume.Spec.ClaimRef))
 			continue
 		}
 		findings = append(findings, lostDisk(node, pvc, s.on[node][at]))
