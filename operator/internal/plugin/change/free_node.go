@@ -18,7 +18,7 @@ import (
 
 // FreeNode cordons a node and deletes Assent's pods on it. It bypasses policies, caps and PDBs, and needs neither operator nor ACM. It first
 // records who did this, on the Node and in each pod's namespace. If some deletes fail, it returns both the error and a message with the deleted pods.
-// If the pods cannot be listed, the message is empty although the node is cordoned.
+// The message is empty only if the node was not cordoned.
 func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, error) {
 	if err := checkReason(reason); err != nil {
 		return "", err
@@ -38,8 +38,9 @@ func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, erro
 	if err := e.mergePatch(ctx, node, patch); err != nil {
 		return "", fmt.Errorf("cordoning node %s: %w", name, err)
 	}
+	onlyCordoned := fmt.Sprintf("node %s is cordoned, and no pod is deleted", name)
 	if err := e.Client.List(ctx, pods, client.HasLabels{v1alpha1.LabelSet}); err != nil {
-		return "", fmt.Errorf("listing the pods on node %s: %w", name, err)
+		return onlyCordoned, fmt.Errorf("listing the pods on node %s: %w", name, err)
 	}
 	var deleted []string
 	for i := range pods.Items {
@@ -56,7 +57,7 @@ func (e Editor) FreeNode(ctx context.Context, name, reason string) (string, erro
 	}
 	switch {
 	case len(deleted) == 0 && err != nil:
-		return fmt.Sprintf("node %s is cordoned, and no pod is deleted", name), err
+		return onlyCordoned, err
 	case len(deleted) == 0:
 		return fmt.Sprintf("node %s is cordoned, and has none of Assent's pods", name), nil
 	}

@@ -41,3 +41,24 @@ func TestFreeNodeSaysWhatItDeletedThoughOneDeleteFails(t *testing.T) {
 	require.EqualError(t, err, "deleting pod shop/cache: refused")
 	require.Regexp(t, "Deleted without approval, .*: shop/db$", said)
 }
+
+func TestFreeNode(t *testing.T) {
+	t.Run("the pods cannot be listed", func(t *testing.T) {
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}
+		c := fake.NewClientBuilder().WithObjects(node).WithInterceptorFuncs(interceptor.Funcs{
+			Create: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.CreateOption) error {
+				o.(*authenticationv1.SelfSubjectReview).Status.UserInfo.Username = "ann"
+				return nil
+			},
+			List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
+				return errors.New("refused")
+			},
+		}).Build()
+
+		message, err := Editor{Client: c}.FreeNode(t.Context(), "n1", "the rack loses power")
+		require.EqualError(t, err, "listing the pods on node n1: refused")
+		require.Equal(t, "node n1 is cordoned, and no pod is deleted", message)
+		require.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(node), node))
+		require.True(t, node.Spec.Unschedulable)
+	})
+}
