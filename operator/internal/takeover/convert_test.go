@@ -283,3 +283,32 @@ func TestUnknownFieldsOfTemplatesGoThereAndBack(t *testing.T) {
 		require.Contains(t, text, "later: {}")
 	}
 }
+
+func TestTakeOverOfTarget(t *testing.T) {
+	for name, c := range map[string]struct{ flag, label, policy, acm, application string }{
+		"the Policy's application": {policy: "kafka", acm: "team", application: "events"},
+		"--policy names the same":  {flag: "kafka", policy: "kafka", acm: "team", application: "events"},
+		"--policy names another":   {flag: "default", policy: "default", application: "events"},
+		"the label wins":           {label: "orders", policy: "kafka", acm: "team", application: "orders"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := withStatefulSet()
+			v.statefulSet.Labels = map[string]string{}
+			if c.label != "" {
+				v.statefulSet.Labels[v1alpha1.LabelApplication] = c.label
+			}
+			v.standIn = edit(&v1alpha1.LiStatefulSet{}, "spec: {policy: kafka, acm: team, application: events, guards: {kind: StatefulSet, targetedBy: kafka}}")
+			there, _ := converted(t, takeOver{policy: c.flag}, v)
+			require.Equal(t, c.policy, there.Set.Spec.Policy)
+			require.Equal(t, c.acm, there.Set.Spec.ACM)
+			require.Equal(t, c.application, there.Set.Spec.Application)
+
+			v = withSet()
+			v.set.ObjectMeta = there.Set.ObjectMeta
+			v.set.Spec = there.Set.Spec
+			back, notes := converted(t, giveBack{}, v)
+			require.Equal(t, c.application, back.StatefulSet.Labels[v1alpha1.LabelApplication])
+			require.NotContains(t, notes, "dropped")
+		})
+	}
+}

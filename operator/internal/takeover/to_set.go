@@ -25,16 +25,16 @@ func (t takeOver) toJournal(v *view, r *report) (*journal, error) {
 	old := v.statefulSet
 	r.addNote("StatefulSet %s becomes a LiStatefulSet. Its pods and PVCs get new labels and owners. No pod restarts.", v.name)
 	policy := t.policy
-	acm := ""
-	if policy == "" && guard.Targeted(v.standIn) {
-		policy = v.standIn.Spec.Policy
-		acm = v.standIn.Spec.ACM
+	if guard.Targeted(v.standIn) {
+		policy = cmp.Or(policy, v.standIn.Spec.Policy)
 	}
 	set, err := toSet(old, policy, r)
 	if err != nil {
 		return nil, err
 	}
-	set.Spec.ACM = cmp.Or(set.Spec.ACM, acm)
+	if guard.Targeted(v.standIn) {
+		inheritFromStandIn(&v.standIn.Spec, &set.Spec, r)
+	}
 	if err := copyUnknownToSet(v, set, r); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
 	}
@@ -57,6 +57,18 @@ func (t takeOver) toJournal(v *view, r *report) (*journal, error) {
 		}
 	}
 	return j, nil
+}
+
+// inheritFromStandIn copies the ACM and the application that a Policy gives to its targets. No Policy targets a LiStatefulSet, so the set
+// would otherwise leave its application, and no longer share a cap with the other sets.
+func inheritFromStandIn(standIn, spec *v1alpha1.LiStatefulSetSpec, r *report) {
+	if spec.Policy == standIn.Policy {
+		spec.ACM = cmp.Or(spec.ACM, standIn.ACM)
+	}
+	if spec.Application == "" && standIn.Application != "" {
+		spec.Application = standIn.Application
+		r.addNote("The set stays in application %s, whose sets must all name the same policy and ACM.", spec.Application)
+	}
 }
 
 // toSet returns the LiStatefulSet that creates the same pods and PVCs as the StatefulSet.
