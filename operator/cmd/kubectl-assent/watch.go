@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/screen"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 const (
@@ -16,6 +18,8 @@ const (
 	minWatchDelay = time.Second
 	// watchDelayFactor is the delay after a read, as a multiple of the read's duration. It keeps a large set from loading the API server.
 	watchDelayFactor = 4
+	// missingSetTimeout is how long --until-done waits for a set that does not exist. A take-over deletes the stand-in before it creates the set.
+	missingSetTimeout = time.Minute
 )
 
 // watchStatus reads and prints the status repeatedly. Unlike a cache fed by watches, a read fails when the API server is unreachable, and the
@@ -24,6 +28,7 @@ func (r *reportRun) watchStatus(ctx context.Context, status *report.Status, read
 	shown := ""
 	lastRead := status
 	pause := minWatchDelay
+	var missingSince time.Time
 	for {
 		if err := r.drawStatus(status, &shown); err != nil {
 			return err
@@ -42,9 +47,17 @@ func (r *reportRun) watchStatus(ctx context.Context, status *report.Status, read
 		began := r.clock.Now()
 		next, err := read(ctx)
 		pause = max(minWatchDelay, watchDelayFactor*r.clock.Since(began))
+		isMissing := errors.Is(err, snapshot.ErrNoSet)
+		if !isMissing {
+			missingSince = time.Time{}
+		} else if missingSince.IsZero() {
+			missingSince = began
+		}
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case untilDone && isMissing && r.clock.Since(missingSince) >= missingSetTimeout:
+			return err
 		case err != nil:
 			stale := *lastRead
 			stale.Lacks = append(slices.Clone(lastRead.Lacks), fmt.Sprintf("the current status: %v", err))
