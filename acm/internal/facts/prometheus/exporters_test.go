@@ -16,6 +16,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/collecttest"
+	"assent.dev/assent/acm/internal/systems/common/web"
 )
 
 // exporterOf is a pod whose exporter has a port of its own.
@@ -137,4 +138,24 @@ func TestLists(t *testing.T) {
 
 	require.ErrorContains(t, Check(map[string]any{"port": 1, "lists": lists, "raw": lists}), "lists.lag: raw has the same name")
 	require.ErrorContains(t, Check(map[string]any{"url": "http://prometheus", "lists": lists}), "lists: it is for the exporters")
+}
+
+func TestScrapePods(t *testing.T) {
+	for name, page := range map[string]string{
+		"replayed gauge":                   "# TYPE lag_count gauge\nlag_count 9000\n",
+		"replayed histogram":               "# TYPE lag histogram\nlag_count 9000\n",
+		"replayed invalid line of another": "other{ 1\nlag_count 9000\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx := web.Through(ask.Patiently(t.Context(), time.Minute), func(*url.URL, []byte, func() (int, []byte, error)) (int, []byte, error) {
+				return http.StatusOK, []byte(page), nil
+			})
+			c := Kind("")(decision.ApplicationRef{Namespace: "default", Name: "db"}, map[string]any{"port": 1, "members": map[string]any{"lag": "lag_count"}})
+			defer c.Close()
+			pods := map[string]*facts.Pod{"db-0": exporterOf(t, says(""))}
+			f, err := c.Collect(ctx, facts.NewStore(nil).Apply(facts.Changes{Pods: pods}), time.Unix(1764547200, 0))
+			require.NoError(t, err)
+			require.Equal(t, &facts.Member{Lag: new(9000.0), Unknown: map[string]string{}}, f.Members["db-0"])
+		})
+	}
 }

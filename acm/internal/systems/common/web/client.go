@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -189,15 +190,20 @@ func Refusal(err error, codes ...int) *Status {
 }
 
 // fetchBody sends the request, through the context's Tap if there is one, and returns the body. For an HTTP status other than 200,
-// the error is a Status. wanted filters only a body from the network, and not one that a Tap replays.
+// the error is a Status. wanted filters the lines of the body, also of one that a Tap replays.
 func (c *Client) fetchBody(request *http.Request, wanted func([]byte) bool) ([]byte, error) {
 	send := func() (int, []byte, error) { return c.roundTrip(request, wanted) }
 	if tap, hasTap := request.Context().Value(tapKey{}).(Tap); hasTap {
 		send = func() (int, []byte, error) {
-			return tap(request.URL, c.body, func() (int, []byte, error) {
+			code, text, err := tap(request.URL, c.body, func() (int, []byte, error) {
 				code, text, err := c.roundTrip(request, wanted)
 				return code, c.redactText(text), err
 			})
+			if err == nil && wanted != nil {
+				// A recording that was written by hand has not passed the filter yet.
+				text, err = io.ReadAll(filterLines(bytes.NewReader(text), code, wanted))
+			}
+			return code, text, err
 		}
 	}
 	code, text, err := send()
