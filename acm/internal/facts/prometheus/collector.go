@@ -34,7 +34,7 @@ func Kind(dir string) collectorapi.Kind {
 // Close frees the connections.
 func (c *Collector) Close() { c.web.Close() }
 
-// Collect sends all requests at the same time. It fails if the settings are invalid, or if Prometheus answers no query.
+// Collect sends all requests at the same time. It fails if the settings are invalid, if Prometheus answers no query, or if rawOf fails.
 // Otherwise a missing value is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	switch {

@@ -159,3 +159,21 @@ func TestSettingsThatCannotWorkAreRefusedWithAdvice(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestRawQueryNamedUnknown(t *testing.T) {
+	url := serve(t, map[string][2]string{"three": {"scalar", `[1764547200, "3"]`}, "none": {"vector", "[]"}})
+	t.Run("all queries succeed", func(t *testing.T) {
+		f, err := collected(t, map[string]any{"url": url, "raw": map[string]any{"unknown": "three", "other": "three"}})
+		require.NoError(t, err)
+		require.Equal(t, map[string]any{"unknown": 3.0, "other": 3.0}, f.Raw)
+	})
+	t.Run("another query fails", func(t *testing.T) {
+		_, err := collected(t, map[string]any{"url": url, "raw": map[string]any{"unknown": "three", "other": "none"}})
+		require.ErrorContains(t, err, "rename the query raw.unknown")
+		require.ErrorContains(t, err, "other: the query gives nothing")
+	})
+	t.Run("the query itself fails", func(t *testing.T) {
+		_, err := collected(t, map[string]any{"url": url, "raw": map[string]any{"unknown": "none", "other": "three"}})
+		require.ErrorContains(t, err, "rename the query raw.unknown")
+	})
+}

@@ -42,7 +42,9 @@ func FuzzResult(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		r := &result{}
 		r.err = json.Unmarshal([]byte(text), &r.samples)
-		_, err := json.Marshal(rawOf(map[string]*result{"a": r}))
+		raw, err := rawOf(map[string]*result{"a": r})
+		require.NoError(t, err)
+		_, err = json.Marshal(raw)
 		require.NoError(t, err)
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"assent.dev/assent/acm/internal/model/facts"
 )
 
 // result is the result of one query.
@@ -72,7 +74,9 @@ func (r *result) valueForPod(pod string) (float64, error) {
 }
 
 // rawOf returns the raw facts by name, with the reasons for failed queries under "unknown".
-func rawOf(results map[string]*result) map[string]any {
+// It fails if those reasons would replace a query of that name, since a rule would read them as the query's value.
+// Parse cannot reject the name, because released versions accept it.
+func rawOf(results map[string]*result) (map[string]any, error) {
 	raw, unknown := map[string]any{}, map[string]any{}
 	for name, r := range results {
 		fact, err := r.rawFact()
@@ -82,10 +86,14 @@ func rawOf(results map[string]*result) map[string]any {
 		}
 		raw[name] = fact
 	}
-	if len(unknown) > 0 {
-		raw["unknown"] = unknown
+	if len(unknown) == 0 {
+		return raw, nil
 	}
-	return raw
+	if results["unknown"] != nil {
+		return nil, fmt.Errorf("rename the query raw.unknown, since that key holds the reasons of failed queries, such as %s", facts.Cause{Value: unknown})
+	}
+	raw["unknown"] = unknown
+	return raw, nil
 }
 
 // rawFact returns a number if the result is one value without labels, and otherwise a list of rows. An empty result is an error.

@@ -47,7 +47,11 @@ func (c *Collector) queryServer(ctx context.Context, s *facts.Snapshot, now time
 	if err := errorIfAllFailed(members, raw); err != nil {
 		return nil, err
 	}
-	f := &facts.Facts{Replace: true, Raw: rawOf(raw)}
+	rawFacts, err := rawOf(raw)
+	if err != nil {
+		return nil, err
+	}
+	f := &facts.Facts{Replace: true, Raw: rawFacts}
 	if len(members) > 0 {
 		f.Members = map[string]*facts.Member{}
 		for name, pod := range s.Pods().All() {
