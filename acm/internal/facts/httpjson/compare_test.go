@@ -73,3 +73,13 @@ func TestAShardThatIsHalfToldLeavesAllUnknown(t *testing.T) {
 		require.Contains(t, f.Raw.(map[string]any)["unknown"].(map[string]any)["shards"], why)
 	}
 }
+
+func TestClusterShards(t *testing.T) {
+	t.Run("without leader and min_in_sync", func(t *testing.T) {
+		url := answering(t, 200, `{"a": {"replicas": ["db-0", "db-1"], "in_sync": ["db-0"]}}`)
+		c := Kind("")(db, map[string]any{"cluster": map[string]any{"url": url, "shards": "map_values({replicas, in_sync})"}})
+		defer c.Close()
+		f := collected(t, c, facts.NewStore(nil).Snapshot(), 1)
+		require.Equal(t, map[string]*facts.Shard{"a": {Replicas: []string{"db-0", "db-1"}, InSync: []string{"db-0"}}}, f.Shards)
+	})
+}
