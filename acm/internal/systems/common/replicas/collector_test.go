@@ -140,3 +140,22 @@ func TestAPrimaryWithoutAFreeConnectionIsNotHung(t *testing.T) {
 	require.Empty(t, ct.Leader(hung))
 	require.Empty(t, hung.Members["p-0"].Error)
 }
+
+func TestPodlessMember(t *testing.T) {
+	memberAt := func(t *testing.T, received Position) *facts.Member {
+		source := primary(Link{Key: "1", Host: "far-0.far", Received: &received})
+		source.Ends = []Position{{"2", 100}}
+		return looks(t)(0, said{"p-0": source}).Members["far-0"]
+	}
+	t.Run("file is listed", func(t *testing.T) {
+		m := memberAt(t, Position{"2", 60})
+		require.Equal(t, new(40.0), m.Lag)
+		require.Equal(t, new(true), m.CaughtUp)
+	})
+	t.Run("file is not listed", func(t *testing.T) {
+		m := memberAt(t, Position{"1", 60})
+		require.Nil(t, m.Lag)
+		require.Contains(t, m.Unknown["lag"], "not in its source's newest log files")
+		require.Equal(t, new(false), m.CaughtUp)
+	})
+}

@@ -194,7 +194,12 @@ func (l *topology) podlessMember(s podlessLink) *facts.Member {
 		ends = []Position{s.source.Source.Received}
 	}
 	lag, known := bytesBehind(ends, *s.Received)
+	if !known {
+		m.CaughtUp = new(false)
+		m.SetUnknown("no pod of the application runs this replica, and its position is not in its source's newest log files", "lag")
+		return m
+	}
 	m.Lag = &lag
-	m.CaughtUp = new(known && lag <= maxLag)
+	m.CaughtUp = new(lag <= maxLag)
 	return m
 }
