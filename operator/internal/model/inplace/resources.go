@@ -131,13 +131,16 @@ func sameAmount(a, b corev1.ResourceList, r corev1.ResourceName) bool {
 func assignAmount(into, amounts *corev1.ResourceRequirements, r corev1.ResourceName) bool {
 	changed := false
 	set := func(list *corev1.ResourceList, amounts corev1.ResourceList) {
-		if !hasAmount(amounts, r) || sameAmount(*list, amounts, r) {
+		// An explicit zero is copied too, because the API server would replace a missing request by the limit.
+		wanted, isWanted := amounts[r]
+		current, isSet := (*list)[r]
+		if !isWanted || (isSet && current.Cmp(wanted) == 0) {
 			return
 		}
 		if *list == nil {
 			*list = corev1.ResourceList{}
 		}
-		(*list)[r] = amounts[r]
+		(*list)[r] = wanted
 		changed = true
 	}
 	set(&into.Requests, amounts.Requests)
@@ -146,10 +149,13 @@ func assignAmount(into, amounts *corev1.ResourceRequirements, r corev1.ResourceN
 }
 
 // effectiveResources returns a container's resources after the API server's defaulting: a limit without a request is the request too.
+// An explicit request of zero stays.
 func effectiveResources(r *corev1.ResourceRequirements) corev1.ResourceRequirements {
 	e := *r.DeepCopy()
 	for _, name := range resizable {
-		if limit, ok := e.Limits[name]; ok && !hasAmount(e.Requests, name) {
+		limit, hasLimit := e.Limits[name]
+		_, hasRequest := e.Requests[name]
+		if hasLimit && !hasRequest {
 			if e.Requests == nil {
 				e.Requests = corev1.ResourceList{}
 			}
