@@ -2,7 +2,7 @@ package inplace
 
 import (
 	"bytes"
-
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -16,6 +16,14 @@ import (
 
 // resizable are the resources that can change on a Pod that exists.
 var resizable = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
+
+// sameWhenEmpty are the fields of a template in which an empty object has the effect of a missing one. In other fields it may not:
+// an empty labelSelector selects every pod, and a missing one selects none.
+var sameWhenEmpty = []string{
+	"affinity", "annotations", "capabilities", "dnsConfig", "labels", "lifecycle", "limits", "matchLabels", "metadata", "nodeAffinity",
+	"nodeSelector", "options", "overhead", "podAffinity", "podAntiAffinity", "requests", "resources", "seLinuxOptions", "securityContext",
+	"spec", "volumeAttributes", "windowsOptions",
+}
 
 // Possible reports whether a Pod of one template can be updated to the other without being recreated. Only labels, annotations,
 // and the images, cpu and memory of containers and sidecars may differ. Otherwise why names the first field that prevents it,
@@ -36,6 +44,7 @@ func Possible(from, to runtime.RawExtension) (ok bool, why string) {
 			return false, fmt.Sprintf("a template cannot be read: %v", err)
 		}
 		dropChangeable(fixed[i])
+		dropEmpty(fixed[i])
 	}
 	path := firstDifference("", fixed[0], fixed[1])
 	if path == "" {
@@ -91,16 +100,42 @@ func dropResizable(container map[string]any) {
 	}
 }
 
-// firstDifference returns the path of the first member in which two decoded JSON values differ, or "". An empty
-// object or list equals a missing one.
-func firstDifference(path string, a, b any) string {
-	if isEmptyJSON(a) && isEmptyJSON(b) {
-		return ""
+// dropEmpty removes from decoded JSON the members that equal missing ones: empty lists, nulls, and the empty objects of sameWhenEmpty.
+func dropEmpty(value any) {
+	switch v := value.(type) {
+	case []any:
+		for _, element := range v {
+			dropEmpty(element)
+		}
+	case map[string]any:
+		for name, member := range v {
+			dropEmpty(member)
+			if equalsMissing(name, member) {
+				delete(v, name)
+			}
+		}
 	}
+}
+
+func equalsMissing(name string, member any) bool {
+	switch v := member.(type) {
+	case map[string]any:
+		return len(v) == 0 && slices.Contains(sameWhenEmpty, name)
+	case []any:
+		return len(v) == 0
+	}
+	return member == nil
+}
+
+// firstDifference returns the path of the first member in which two decoded JSON values differ, or "".
+func firstDifference(path string, a, b any) string {
 	switch x := a.(type) {
 	case map[string]any:
-		if y, ok := b.(map[string]any); ok || b == nil {
+		if y, ok := b.(map[string]any); ok {
 			return memberDifference(path, x, y)
+		}
+		if b == nil {
+			return cmp.Or(memberDifference(path, x, nil), path)
 		}
 	case []any:
 		if y, ok := b.([]any); ok && len(x) == len(y) {
@@ -113,7 +148,10 @@ func firstDifference(path string, a, b any) string {
 		}
 	case nil:
 		if y, ok := b.(map[string]any); ok {
-			return memberDifference(path, nil, y)
+			return cmp.Or(memberDifference(path, nil, y), path)
+		}
+		if b == nil {
+			return ""
 		}
 	default:
 		if a == b {
@@ -137,23 +175,6 @@ func memberDifference(path string, a, b map[string]any) string {
 		}
 	}
 	return ""
-}
-
-func isEmptyJSON(v any) bool {
-	switch v := v.(type) {
-	case nil:
-		return true
-	case map[string]any:
-		for _, member := range v {
-			if !isEmptyJSON(member) {
-				return false
-			}
-		}
-		return true
-	case []any:
-		return len(v) == 0
-	}
-	return false
 }
 
 // elementName returns the name of a list's element for a path: its field name if it has one, and otherwise its position.

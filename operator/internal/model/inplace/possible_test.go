@@ -107,3 +107,30 @@ func TestPossible(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptyObject(t *testing.T) {
+	const term = "spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0]"
+	antiAffinity := func(fields string) string {
+		return `{"affinity":{"podAntiAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":[{"topologyKey":"zone"` + fields + `}]}}}`
+	}
+	for name, c := range map[string]struct{ from, to, why string }{
+		"namespaceSelector":       {antiAffinity(""), antiAffinity(`,"namespaceSelector":{}`), term + ".namespaceSelector differs"},
+		"labelSelector":           {antiAffinity(""), antiAffinity(`,"labelSelector":{}`), term + ".labelSelector differs"},
+		"selector without labels": {antiAffinity(`,"labelSelector":null`), antiAffinity(`,"labelSelector":{"matchLabels":{}}`), term + ".labelSelector differs"},
+		"volume source": {
+			`{"volumes":[{"name":"v","emptyDir":{}}]}`, `{"volumes":[{"name":"v","downwardAPI":{}}]}`, "spec.volumes[v].downwardAPI differs"},
+		"two forms of an empty selector": {antiAffinity(`,"labelSelector":{}`), antiAffinity(`,"labelSelector":{"matchLabels":{},"matchExpressions":[]}`), ""},
+		"defaults of a chart": {
+			`{}`, `{"affinity":{"nodeAffinity":{}},"nodeSelector":{},"securityContext":{},"tolerations":[],"volumes":null}`, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			from := raw(`{"spec":` + c.from + `}`)
+			to := raw(`{"spec":` + c.to + `}`)
+			ok, why := Possible(from, to)
+			require.Equal(t, c.why, why)
+			require.Equal(t, c.why == "", ok)
+			_, why = Possible(to, from)
+			require.Equal(t, c.why, why)
+		})
+	}
+}
