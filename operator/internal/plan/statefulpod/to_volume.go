@@ -124,9 +124,23 @@ func usableOn(volume *corev1.PersistentVolume, node *corev1.Node) bool {
 // a term needs all its requirements, and an empty term matches no node. A nil selector matches every node.
 func matchesNode(selector *corev1.NodeSelector, node *corev1.Node) bool {
 	return selector == nil || slices.ContainsFunc(selector.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
-		return len(t.MatchExpressions)+len(t.MatchFields) > 0 && matchesRequirements(node.Labels, t.MatchExpressions) &&
-			matchesRequirements(labels.Set{nodeNameField: node.Name}, t.MatchFields)
+		isEmpty := len(t.MatchExpressions)+len(t.MatchFields) == 0
+		return !isEmpty && matchesRequirements(node.Labels, t.MatchExpressions) && matchesFields(node.Name, t.MatchFields)
 	})
+}
+
+// matchesFields reports whether a node's name meets all field requirements. A label selector cannot check that: it rejects a value of
+// more than 63 characters, and a node's name may have 253.
+func matchesFields(nodeName string, requirements []corev1.NodeSelectorRequirement) bool {
+	for _, r := range requirements {
+		isListed := r.Key == nodeNameField && slices.Contains(r.Values, nodeName)
+		meetsIn := r.Operator == corev1.NodeSelectorOpIn && isListed
+		meetsNotIn := r.Operator == corev1.NodeSelectorOpNotIn && !isListed
+		if !meetsIn && !meetsNotIn {
+			return false
+		}
+	}
+	return true
 }
 
 // selectorOperators maps the operators of node selectors to those of label selectors.

@@ -1,6 +1,7 @@
 package statefulpod
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -142,4 +143,26 @@ func TestAPodThatWaitsForItsNodeLooksForAnotherOne(t *testing.T) {
 	require.Equal(t, v1alpha1.StatefulPodStatus{NodeBound: true, NodeLocal: true}, v1alpha1.StatefulPodStatus{
 		NodeBound: Make(l.Input).Status.NodeBound, NodeLocal: Make(l.Input).Status.NodeLocal,
 	})
+}
+
+func TestPodSelectsNode(t *testing.T) {
+	long := strings.Repeat("rack-7.", 20) + "example.com"
+	for name, c := range map[string]struct {
+		operator corev1.NodeSelectorOperator
+		node     string
+		selects  bool
+	}{
+		"required long name":     {corev1.NodeSelectorOpIn, long, true},
+		"not the required name":  {corev1.NodeSelectorOpIn, "n1", false},
+		"avoided long name":      {corev1.NodeSelectorOpNotIn, long, false},
+		"not the avoided name":   {corev1.NodeSelectorOpNotIn, "n1", true},
+		"operator for no fields": {corev1.NodeSelectorOpExists, long, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := &corev1.Pod{}
+			byName := corev1.NodeSelectorTerm{MatchFields: []corev1.NodeSelectorRequirement{needs(nodeNameField, c.operator, long)}}
+			addRequiredNodeAffinity(&pod.Spec, &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{byName}})
+			require.Equal(t, c.selects, PodSelectsNode(pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: c.node}}))
+		})
+	}
 }
