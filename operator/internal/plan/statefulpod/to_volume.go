@@ -194,11 +194,26 @@ func hostOf(term *corev1.NodeSelectorTerm, node string) string {
 func describeStrandedVolumes(in Input) string {
 	node := in.StatefulPod.Status.Node
 	switch {
-	case !in.NodeGone || in.Reach == nil || len(in.Reach.Local) == 0:
+	case !in.NodeGone || in.Reach == nil:
+		return ""
+	case len(in.Reach.OtherLocal) > 0:
+		return describeLostTemplatePVCs(*in.Reach, node)
+	case len(in.Reach.Local) == 0:
 		return ""
 	case in.Reach.NodeLocal:
 		return fmt.Sprintf("its volumes can only be used on node %s, which is gone; a swap moves the pod to another node, or it restarts when that node is back", node)
 	}
 	return fmt.Sprintf("the data of PVC %s was kept on node %s, which is gone, but the pod's other PVCs are intact; delete the lost PVC, and it is recreated "+
 		"empty", strings.Join(in.Reach.Local, ", "), node)
+}
+
+// describeLostTemplatePVCs returns the message for a lost node that had a PVC which the pod template names. Only the user can recreate that PVC.
+func describeLostTemplatePVCs(reach Reach, node string) string {
+	lost := strings.Join(slices.Concat(reach.Local, reach.OtherLocal), ", ")
+	message := fmt.Sprintf("the data of PVC %s was kept on node %s, which is gone; if that node will not return, delete PVC %s and create it again "+
+		"yourself, because the pod template names it", lost, node, strings.Join(reach.OtherLocal, ", "))
+	if len(reach.Local) > 0 {
+		message += fmt.Sprintf("; also delete PVC %s, which is recreated empty", strings.Join(reach.Local, ", "))
+	}
+	return message
 }

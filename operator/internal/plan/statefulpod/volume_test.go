@@ -166,3 +166,31 @@ func TestPodSelectsNode(t *testing.T) {
 		})
 	}
 }
+
+func TestStrandedVolumes(t *testing.T) {
+	onLostNode := term(in(corev1.LabelHostname, "n1.example.com"))
+	named := disk("shared", onLostNode)
+	named.Other = true
+	replaced := disk("shared")
+	replaced.Other = true
+	planFor := func(volumes ...Volume) Plan {
+		l := statefulPod().claims("data").claim("data-db-0").nodeGone(false)
+		l.Reach = new(ReachOf(volumes, "n1", zones()[1:]))
+		return Make(l.Input)
+	}
+	const advice = " was kept on node n1, which is gone; if that node will not return, delete PVC shared and create it again yourself, because the pod template names it"
+
+	t.Run("own PVC and template's PVC", func(t *testing.T) {
+		p := planFor(disk("data-db-0", onLostNode), named)
+		require.Equal(t, Nothing, p.Verb)
+		require.Equal(t, "the data of PVC data-db-0, shared"+advice+"; also delete PVC data-db-0, which is recreated empty", p.Status.Message)
+	})
+	t.Run("only the template's PVC", func(t *testing.T) {
+		p := planFor(disk("data-db-0"), named)
+		require.Equal(t, Nothing, p.Verb)
+		require.Equal(t, "the data of PVC shared"+advice, p.Status.Message)
+	})
+	t.Run("after the PVC is replaced", func(t *testing.T) {
+		require.Equal(t, CreatePod, planFor(disk("data-db-0"), replaced).Verb)
+	})
+}
