@@ -193,8 +193,8 @@ func (c *Controller) callUnderApproval(ctx context.Context, in plan.Input, p pla
 	return err
 }
 
-// lastErrors remembers the API server's last refusal for each StatefulPod, until a call succeeds. Safe for concurrent
-// use.
+// lastErrors remembers the API server's last refusal for each StatefulPod, until a call succeeds or the controller drops
+// the refusal. Safe for concurrent use.
 type lastErrors struct {
 	longest time.Duration
 

@@ -96,7 +96,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	p := planStep(in)
 	if !needsAPICall(p) {
-		return c.updateStatus(ctx, in, p)
+		return c.expireRefusalAndUpdateStatus(ctx, in, p)
 	}
 	routine, err := c.canActOnCache(ctx, in, p)
 	if routine {
@@ -125,6 +125,24 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 // isOutdated reports whether a write failed its precondition.
 func isOutdated(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsNotFound(err) || apierrors.IsAlreadyExists(err)
+}
+
+// expireRefusalAndUpdateStatus is updateStatus for a reconcile that has not repeated the last refused call. That call may never be
+// needed again, as after a reverted rollout. So the refusal is dropped once it has expired, and a reconcile is scheduled for that time.
+func (c *Controller) expireRefusalAndUpdateStatus(ctx context.Context, in plan.Input, p plan.Plan) (reconcile.Result, error) {
+	key := client.ObjectKeyFromObject(in.StatefulPod)
+	expiresIn := c.creation.get(key).ExpiresIn(in.Now)
+	if in.LastError != "" && expiresIn == 0 {
+		c.creation.forget(key)
+		in.LastError = ""
+		p = planStep(in)
+	}
+	result, err := c.updateStatus(ctx, in, p)
+	if err != nil {
+		return result, err
+	}
+	result.RequeueAfter = kube.Sooner(result.RequeueAfter, expiresIn)
+	return result, nil
 }
 
 // updateStatus writes the planned status. It plans again first if a PVC's refusal or the reach of the volumes adds to the input.

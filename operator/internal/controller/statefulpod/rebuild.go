@@ -33,7 +33,7 @@ func (c *Controller) reconcileRebuild(ctx context.Context, key types.NamespacedN
 	}
 	p := planStep(in)
 	if !needsAPICall(p) {
-		return c.updateStatus(ctx, in, p)
+		return c.expireRefusalAndUpdateStatus(ctx, in, p)
 	}
 	if !c.deps.Session.Leads() {
 		return reconcile.Result{RequeueAfter: firstRetry}, nil
@@ -42,12 +42,13 @@ func (c *Controller) reconcileRebuild(ctx context.Context, key types.NamespacedN
 	switch {
 	case p.Verb == plan.ChangeVolume && kube.IsRefused(err):
 		in.VolumesRefused = describeVolumeRefusal(err)
-		result, err := c.updateStatus(ctx, in, planStep(in))
+		result, err := c.expireRefusalAndUpdateStatus(ctx, in, planStep(in))
 		result.RequeueAfter = kube.Sooner(result.RequeueAfter, refusedVolumeRetry)
 		return result, err
 	case err != nil:
 		return c.handleError(ctx, in, p, err)
 	}
+	c.creation.forget(key)
 	return reconcile.Result{RequeueAfter: conflictRetry}, nil
 }
 

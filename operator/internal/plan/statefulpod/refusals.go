@@ -46,6 +46,15 @@ func setEvictionRefused(in Input, next *v1alpha1.StatefulPodStatus) {
 	next.EvictionRefused = r
 }
 
+// refusalGrace is how long a refusal outlasts the time at which its retry was due. No call is planned between an expired approval and
+// the next one. Without this grace, PodAccepted would flicker in each such gap, and the pause between retries would start over.
+const refusalGrace = time.Minute
+
+// ExpiresIn returns how much longer the status reports a refusal whose call is not repeated. It returns 0 if the refusal has expired, or is empty.
+func (r Refusal) ExpiresIn(now time.Time) time.Duration {
+	return max(0, r.Until.Add(refusalGrace).Sub(now))
+}
+
 // OverQuota reports whether a refusal of the API server comes from a ResourceQuota. Only the text of that admission plugin shows it.
 func OverQuota(refusal string) bool { return strings.Contains(refusal, "exceeded quota") }
 
