@@ -96,12 +96,13 @@ func (s situation) setOption(does, outer, inner, value string) Way {
 	return s.patchSpec(does, fmt.Sprintf(`{%q:{%q:%q}}`, outer, inner, value))
 }
 
-// finishScaleIn offers to scale in by one, for a pod whose member is already removed. That works only for the highest pod.
+// finishScaleIn offers to scale in by one, for a pod whose member is already removed. That works only for the pod that a scale-in removes first.
 func finishScaleIn(s situation) Way {
-	pods := ptr.Deref(s.Set.Spec.Replicas, 1)
-	if !s.pluginSupportsKind() || s.pod != v1alpha1.PodName(s.Set.Name, pods-1, 0) {
+	index, found := nextIndexToScaleIn(s.Set)
+	if !found || !s.pluginSupportsKind() || s.pod != v1alpha1.PodName(s.Set.Name, index, 0) {
 		return Way{}
 	}
+	pods := ptr.Deref(s.Set.Spec.Replicas, 1)
 	return s.patchSpec("finish the scale-in", fmt.Sprintf(`{"replicas":%d}`, pods-1))
 }
 
