@@ -7,9 +7,11 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/hardcap"
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
@@ -128,17 +130,35 @@ func deletePod(s situation) Way {
 	return newWay(w.Does, confirm, s.rightTo("patch", "pods", s.pod)).followedBy(w)
 }
 
-// raiseCap returns the command that sets the cap to one pod more than the application has down, and to at least 2.
+// raiseCap returns the command that allows one pod more than the application has down, and than the smallest cap allows now. It changes
+// only the caps below that number, so it lowers none. The applicationMaxUnavailable of every set of the application counts.
 func raiseCap(s situation) Way {
-	pods := s.Set.Status.Replicas - s.Set.Status.AvailableReplicas
+	sets := []situation{s}
 	for i := range s.Siblings {
-		pods += s.Siblings[i].Set.Status.Replicas - s.Siblings[i].Set.Status.AvailableReplicas
+		sets = append(sets, situation{Input: &s.Siblings[i]})
 	}
-	pods = max(pods, 1) + 1
+	ownCap := hardcap.MaxUnavailable(s.Set, wantedIndices(s.Set), 0, func(int32) bool { return false })
+	smallestCap := ownCap
+	podsDown := int32(0)
+	for _, each := range sets {
+		podsDown += each.Set.Status.Replicas - each.Set.Status.AvailableReplicas
+		smallestCap = min(smallestCap, ptr.Deref(each.Set.Spec.ApplicationMaxUnavailable, ownCap))
+	}
+	pods := max(podsDown, smallestCap) + 1
 	does := fmt.Sprintf("let %d pods be down at once", pods)
-	w := s.setLimit(does, "maxUnavailable", pods)
-	if s.Set.Spec.ApplicationMaxUnavailable != nil {
-		w = w.followedBy(s.setLimit(does, "applicationMaxUnavailable", pods))
+	var commands []Way // never stays empty, because the smallest cap is below pods
+	if ownCap < pods {
+		commands = append(commands, s.setLimit(does, "maxUnavailable", pods))
+	}
+	for _, each := range sets {
+		applicationCap := each.Set.Spec.ApplicationMaxUnavailable
+		if applicationCap != nil && *applicationCap < pods {
+			commands = append(commands, each.setLimit(does, "applicationMaxUnavailable", pods))
+		}
+	}
+	w := commands[0]
+	for _, next := range commands[1:] {
+		w = w.followedBy(next)
 	}
 	return w.withRisk("the higher cap applies to all later steps, until you set it back")
 }
