@@ -78,7 +78,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		c.forgetSet(req.NamespacedName)
 		return reconcile.Result{}, c.deleteLeftoverPDB(ctx, req.NamespacedName)
 	}
-	state.pods.Store(int64(max(in.Size(), plan.Replicas(in.Set))))
+	state.pods.Store(int64(max(in.StatefulPodCount(), plan.Replicas(in.Set))))
 	p := plan.Make(in)
 	state.blocks.Keep(selection, p.IdleBlocks)
 	if needsLiveReads(p) { // the live read includes the idle blocks

@@ -92,8 +92,10 @@ func (all Policies) findByName(name string) *v1alpha1.Policy {
 	return nil
 }
 
-// onlyObserves reports whether a Policy has mode Observe, and its status shows no floor. The floor belongs to the ACM, so a status of an earlier
-// generation is good enough. Until the Policy has a status, the result is false for a set that is alreadyGuarded, so that set stays guarded.
+// onlyObserves reports whether a Policy has mode Observe, and its status shows no floor. A floor is enforced even under Observe.
+// It belongs to the ACM, so a status of an earlier generation is good enough.
+//
+// Without a status, the floor is unknown. The result is then false for a set that is alreadyGuarded, so that set stays guarded.
 // It is false for a nil Policy.
 func onlyObserves(p *v1alpha1.Policy, alreadyGuarded bool) bool {
 	if p == nil || p.Spec.Mode != v1alpha1.PolicyObserve || p.Status.Floor != "" {

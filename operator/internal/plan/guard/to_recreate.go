@@ -16,6 +16,9 @@ import (
 // Otherwise a Pod that its node rejects at once would be recreated in a tight loop.
 const recreateDelay = 5 * time.Second
 
+// noDeletedOldPods makes revisionAtCreation return the revision for a Pod that is created now, before any further old pod is deleted.
+const noDeletedOldPods = 0
+
 // Recreation is a missing Pod of a StatefulSet.
 type Recreation struct {
 	Index    int32
@@ -77,7 +80,7 @@ func planRecreations(in Input, members []member, p *Plan) {
 func (r *recreator) planParallel(holdsSurplusPod bool) {
 	for _, i := range r.Workload.wantedOrdinals() {
 		if holdsSurplusPod {
-			r.planPod(Recreation{Index: i, Revision: revisionAtCreation(r.Workload.statefulSet, i, 0)})
+			r.planPod(Recreation{Index: i, Revision: revisionAtCreation(r.Workload.statefulSet, i, noDeletedOldPods)})
 		} else if r.pods[i] == nil {
 			r.planDryRun(i)
 			return
@@ -119,7 +122,8 @@ func (r *recreator) isStuckAfterUpdate(pod *corev1.Pod, s *v1alpha1.StatefulPod)
 		return true
 	}
 	unfinished := open || s.Status.Acted != s.Status.Finished
-	return unfinished && r.Workload.revisionOf(pod) != r.Workload.CurrentRevision()
+	leftOldRevision := r.Workload.revisionOf(pod) != r.Workload.CurrentRevision()
+	return unfinished && leftOldRevision
 }
 
 // planPod plans to create a missing Pod. If a finished Pod still has the name, it plans to delete that first.
@@ -162,6 +166,7 @@ func (r *recreator) planDryRun(index int32) {
 			return
 		}
 	}
-	r.plan.Recreations = append(r.plan.Recreations, Recreation{Index: index, Revision: revisionAtCreation(r.Workload.statefulSet, index, 0), DryRun: true})
+	revision := revisionAtCreation(r.Workload.statefulSet, index, noDeletedOldPods)
+	r.plan.Recreations = append(r.plan.Recreations, Recreation{Index: index, Revision: revision, DryRun: true})
 	r.plan.requeueWithin(problemRetry)
 }

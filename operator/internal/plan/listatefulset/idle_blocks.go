@@ -48,8 +48,8 @@ func Basis(in Input) string {
 	return strings.Join(parts, "\n")
 }
 
-// Size returns the number of StatefulPods, including those of idle blocks.
-func (in Input) Size() int32 {
+// StatefulPodCount returns the number of StatefulPods, including those of idle blocks. During a swap, an index has more than one.
+func (in Input) StatefulPodCount() int32 {
 	n := int32(len(in.StatefulPods))
 	for _, b := range in.IdleBlocks {
 		n += b.pods
@@ -80,7 +80,7 @@ func (in Input) withoutIdleIndices(indices []int32) []int32 {
 func planIdleBlocks(in Input, f facts, p Plan) map[string]*Block {
 	hasChanges := f.revisions.problem != nil || !p.IndexChanges.Empty() || len(p.Revisions)+len(p.PVCs) > 0 || !p.Scale.Empty()
 	mayAdopt := len(in.Found.Indexes)+len(in.Found.StatefulPods) > 0
-	isSmall := int(in.Size()) <= in.WholeUpTo
+	isSmall := int(in.StatefulPodCount()) <= in.WholeUpTo
 	hasOverride := in.Set.Annotations[v1alpha1.AnnotationBreakGlass] != ""
 	if isSmall || hasChanges || mayAdopt || len(stoppedIndices(in)) > 0 || hasOverride {
 		return nil

@@ -23,11 +23,12 @@ type layout struct {
 	wanted []int32
 	// canary has the canary of each wanted index that belongs to one. The other indices are the baseline.
 	canary map[int32]string
-	// keptReserved are indices in spec.reservedIndices, or below ordinals.start, whose pods stay until every wanted index has been available.
-	keptReserved map[int32]bool
-	// restart is the id in spec.restart. It applies to the indices in restarted, or to all if that is empty.
-	restart   string
-	restarted sets.Set[int32]
+	// keptUntilReplaced are indices in spec.reservedIndices, or below ordinals.start, whose pods stay until every wanted index has been available.
+	// They have nothing to do with an Operation's reservation.
+	keptUntilReplaced map[int32]bool
+	// restart is the id in spec.restart. It applies to restartIndices, or to all indices if that is empty.
+	restart        string
+	restartIndices sets.Set[int32]
 	// remounts has the indices whose volumes wait for a restart.
 	remounts remounts
 }
@@ -47,11 +48,11 @@ func toLayout(in Input, s desired) layout {
 	l := layout{set: in.Set, wanted: wanted}
 	l.canary = toCanaries(in.Set, l.wanted, s.stored)
 	l.wanted = in.withoutIdleIndices(l.wanted)
-	l.keptReserved = reservedIndicesToKeep(in, s, l.wanted)
+	l.keptUntilReplaced = reservedIndicesToKeep(in, s, l.wanted)
 	l.remounts = toRemounts(in, s)
 	if r := in.Set.Spec.Restart; r != nil {
 		l.restart = r.ID
-		l.restarted = sets.New(r.Indices...)
+		l.restartIndices = sets.New(r.Indices...)
 	}
 	return l
 }

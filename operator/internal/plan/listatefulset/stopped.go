@@ -11,11 +11,11 @@ import (
 // stopped, not empty: its pods return as the members that they were. Bootstrapping a new cluster could lose data that only one
 // member has. The result is empty for a set that does not reuse PVCs.
 func stoppedIndices(in Input) map[int32]bool {
-	// Replicas above zero do not end the stop; an available pod does. So a set that comes back with too few pods for a majority is still
-	// stopped: no member has written without the others.
+	// Replicas above zero do not end the stop; an available pod does. This assumes that no pod is available without a quorum. A set that
+	// comes back with too few pods for a quorum is then still stopped, and no member has written without the others.
 	available := func(s v1alpha1.StatefulPod) bool { return s.Status.Available }
 	stopped := map[int32]bool{}
-	hasPodsInIdleBlocks := int(in.Size()) > len(in.StatefulPods) // all pods of an idle block are available
+	hasPodsInIdleBlocks := int(in.StatefulPodCount()) > len(in.StatefulPods) // all pods of an idle block are available
 	hasAvailablePod := slices.ContainsFunc(in.StatefulPods, available) || hasPodsInIdleBlocks
 	isRunning := Replicas(in.Set) > 0 && hasAvailablePod
 	if isRunning || !in.Set.ReusesClaims() {
@@ -30,9 +30,11 @@ func stoppedIndices(in Input) map[int32]bool {
 	return stopped
 }
 
-// stoppedIndexLimit returns the highest index in status.everAvailable plus one, or 0 if there is none. It replaces indexLimit for a
-// stopped set, which has no index in use. It does not limit the set's size: below it, the indices in spec.scaleIn.indices are chosen
-// last. Without it, an index that a scale-in removed earlier would start in place of the highest member.
+// stoppedIndexLimit returns the highest index in status.everAvailable plus one, or 0 if there is none. It exists so that a stopped set
+// restarts with the indices that it had. Without it, an index that a scale-in removed earlier would start in place of the highest member.
+//
+// It replaces indexLimit, since a stopped set has no index in use. Indices in package workload calls the same value top. It does not
+// limit the set's size: below it, the indices in spec.scaleIn.indices are chosen last.
 func stoppedIndexLimit(set *v1alpha1.LiStatefulSet) int32 {
 	members, err := indexrange.Parse(set.Status.EverAvailable)
 	if err != nil || len(members) == 0 {

@@ -46,7 +46,7 @@ func planPDB(in Input) pdbChanges {
 		}
 	}
 	slices.Sort(others)
-	hasPodsInIdleBlocks := int(in.Size()) != len(in.StatefulPods)
+	hasPodsInIdleBlocks := int(in.StatefulPodCount()) != len(in.StatefulPods)
 	hasNoPods := len(in.Pods) == 0 && !hasPodsInIdleBlocks
 	tooEarlyToCreate := mine == nil && hasNoPods
 	if !workload.Of(in.Set).Creates() && (len(others) > 0 || tooEarlyToCreate) {
@@ -121,7 +121,7 @@ func minAvailable(in Input) int32 {
 	if pdbMode(in.Set) == v1alpha1.PDBDenyAll {
 		return math.MaxInt32
 	}
-	return max(Replicas(in.Set), in.Size(), 1) - 1
+	return max(Replicas(in.Set), in.StatefulPodCount(), 1) - 1
 }
 
 // newPDB returns the set's PDB with minAvailable. A maxUnavailable would need further writes: see Scale.
@@ -149,7 +149,7 @@ func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 	facts := workload.FactsOf(in.Set)
 	b.Labels[v1alpha1.LabelGuard] = string(facts.GuardLabel)
 	ofStatefulSet := facts.Selector != nil
-	if ofStatefulSet && pdbMode(in.Set) == v1alpha1.PDBManaged && in.Size() <= Replicas(in.Set) {
+	if ofStatefulSet && pdbMode(in.Set) == v1alpha1.PDBManaged && in.StatefulPodCount() <= Replicas(in.Set) {
 		b.Spec.MinAvailable = nil
 		b.Spec.MaxUnavailable = new(intstr.FromInt32(1))
 	}

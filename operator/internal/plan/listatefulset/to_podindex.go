@@ -79,7 +79,7 @@ func (s desired) indexLimit(idle []*Block) int32 {
 }
 
 // toPodIndexes makes each wanted index Present, with its Revision and restart id. Every other known index becomes
-// Absent, except those in keptReserved. It never touches spec.maintenance.
+// Absent, except those in keptUntilReplaced. It never touches spec.maintenance.
 func toPodIndexes(in Input, s desired, l layout, r revisions) IndexChanges {
 	next := map[int32][]v1alpha1.StagedIndex{}
 	for _, i := range s.knownIndices(l) {
@@ -138,11 +138,12 @@ func (s desired) blocksHighestFirst(next map[int32][]v1alpha1.StagedIndex) []int
 	return slices.Compact(blocks)
 }
 
-// desiredIndex returns the PodIndex entry for one index.
+// desiredIndex returns the PodIndex entry for one index. A LiStatefulSet gets BySpec as it is. A guarded workload uses only the
+// index of BySpec, and takes the revision and the restart id from the workload and the StatefulPod.
 func desiredIndex(i int32, s desired, l layout, r revisions) v1alpha1.StagedIndex {
 	old := s.stored[i]
 	switch {
-	case l.keptReserved[i]:
+	case l.keptUntilReplaced[i]:
 		old.Canary = ""
 		return old
 	case !l.wantsIndex(i):
@@ -163,7 +164,7 @@ func restartOf(i int32, s desired, l layout) string {
 	id := old.Restart
 	requested := ""
 	switch {
-	case l.restart != "" && (len(l.restarted) == 0 || l.restarted.Has(i)):
+	case l.restart != "" && (len(l.restartIndices) == 0 || l.restartIndices.Has(i)):
 		id = l.restart
 		requested = l.restart
 	case old.Presence != v1alpha1.Present && pod != nil:

@@ -83,7 +83,8 @@ func (d Deadline) takesPrecedenceOver(other Deadline) bool {
 	return d.At.Before(other.At)
 }
 
-// DeletesEarly reports whether the named drainer gives each pod a deadline of its own.
+// DeletesEarly reports whether the named drainer deletes each pod its grace period before the node's deadline. A pod with a grace
+// period of five minutes is then deleted five minutes early.
 func (all Drainers) DeletesEarly(name string) bool {
 	return slices.ContainsFunc(all, func(d Drainer) bool { return d.Name == name && d.Early })
 }

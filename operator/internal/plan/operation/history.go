@@ -49,8 +49,8 @@ func (snap *snapshot) preserveHistory(p *Plan, s *v1alpha1.StatefulPod) bool {
 	return false
 }
 
-// withIdleTakeDowns merges the idle blocks' times after since into an ascending list, and returns the newest entries. It starts with
-// the latest blocks, so that the others mostly have nothing to add.
+// withIdleTakeDowns merges the idle blocks' take-downs after since into the ascending list times, and returns the newest entries. All times
+// are Unix microseconds. It starts with the block whose last take-down is newest, so that the others mostly have nothing to add.
 func (snap *snapshot) withIdleTakeDowns(times []int64, since int64) []int64 {
 	blocks := slices.DeleteFunc(slices.Clone(snap.in.Idle), func(b *Block) bool { return len(b.takenDown) == 0 })
 	slices.SortFunc(blocks, func(a, b *Block) int {

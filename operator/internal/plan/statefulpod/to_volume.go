@@ -37,7 +37,10 @@ func OtherPVCs(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (names []string) {
 
 // Reach says where a StatefulPod's volumes can be used.
 type Reach struct {
-	// NodeBound is true if no other existing Node can use all the volumes. The pod then waits for its own node.
+	// NodeBound has three meanings, depending on the pod's node:
+	//   - The node exists: no other Node can use all the volumes. The pod then waits for its own node.
+	//   - The node is gone, or Nodes may not be read: no known Node can use all the volumes, and one of them is local or unreadable.
+	//   - The pod never had a node: all PVs and some Nodes were read, and none of the allowed Nodes can use all the volumes.
 	NodeBound bool
 	// Local are the PVCs whose data is kept on the node itself and is lost with it.
 	Local []string
@@ -159,6 +162,9 @@ func matchesRequirements(set labels.Set, requirements []corev1.NodeSelectorRequi
 
 // IsLocalTo reports whether a PV's data is on that node's own disks: each term of its affinity names the same host. It does not use the
 // Node's labels, because the Node may be gone.
+//
+// It never compares the value of kubernetes.io/hostname with node, so a PV of another host passes too. The caller must know that the
+// PV is used on that node, or that the node can use it.
 func IsLocalTo(volume *corev1.PersistentVolume, node string) bool {
 	if volume == nil || node == "" || volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return false

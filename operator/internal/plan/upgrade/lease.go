@@ -14,10 +14,11 @@ const (
 	longLease = MaxOutage + time.Minute
 )
 
-// LeaseDuration returns how long other runs must wait after a renewal with this State.
+// LeaseDuration returns how long other runs must wait after a renewal with this State. The Lease is long while a node's command may be
+// running, so that no other run takes over before that command is interrupted.
 func (s State) LeaseDuration() time.Duration {
 	for _, m := range s.Members {
-		if m.isTaken() && m.Stage == Running {
+		if !m.Skipped && m.Stage == Running {
 			return longLease
 		}
 	}
