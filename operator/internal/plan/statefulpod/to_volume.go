@@ -37,7 +37,10 @@ func OtherPVCs(spod *v1alpha1.StatefulPod, pod *corev1.Pod) (names []string) {
 
 // Reach says where a StatefulPod's volumes can be used.
 type Reach struct {
-	// NodeBound is true if no other existing Node can use all the volumes. The pod then waits for its own node.
+	// NodeBound has three meanings, depending on the pod's node:
+	//   - The node exists: no other Node can use all the volumes. The pod then waits for its own node.
+	//   - The node is gone, or Nodes may not be read: no known Node can use all the volumes, and one of them is local or unreadable.
+	//   - The pod never had a node: all PVs and some Nodes were read, and none of the allowed Nodes can use all the volumes.
 	NodeBound bool
 	// Local are the PVCs whose data is kept on the node itself and is lost with it.
 	Local []string
@@ -124,9 +127,23 @@ func usableOn(volume *corev1.PersistentVolume, node *corev1.Node) bool {
 // a term needs all its requirements, and an empty term matches no node. A nil selector matches every node.
 func matchesNode(selector *corev1.NodeSelector, node *corev1.Node) bool {
 	return selector == nil || slices.ContainsFunc(selector.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool {
-		return len(t.MatchExpressions)+len(t.MatchFields) > 0 && matchesRequirements(node.Labels, t.MatchExpressions) &&
-			matchesRequirements(labels.Set{nodeNameField: node.Name}, t.MatchFields)
+		isEmpty := len(t.MatchExpressions)+len(t.MatchFields) == 0
+		return !isEmpty && matchesRequirements(node.Labels, t.MatchExpressions) && matchesFields(node.Name, t.MatchFields)
 	})
+}
+
+// matchesFields reports whether a node's name meets all field requirements. A label selector cannot check that: it rejects a value of
+// more than 63 characters, and a node's name may have 253.
+func matchesFields(nodeName string, requirements []corev1.NodeSelectorRequirement) bool {
+	for _, r := range requirements {
+		isListed := r.Key == nodeNameField && slices.Contains(r.Values, nodeName)
+		meetsIn := r.Operator == corev1.NodeSelectorOpIn && isListed
+		meetsNotIn := r.Operator == corev1.NodeSelectorOpNotIn && !isListed
+		if !meetsIn && !meetsNotIn {
+			return false
+		}
+	}
+	return true
 }
 
 // selectorOperators maps the operators of node selectors to those of label selectors.
@@ -145,6 +162,9 @@ func matchesRequirements(set labels.Set, requirements []corev1.NodeSelectorRequi
 
 // IsLocalTo reports whether a PV's data is on that node's own disks: each term of its affinity names the same host. It does not use the
 // Node's labels, because the Node may be gone.
+//
+// It never compares the value of kubernetes.io/hostname with node, so a PV of another host passes too. The caller must know that the
+// PV is used on that node, or that the node can use it.
 func IsLocalTo(volume *corev1.PersistentVolume, node string) bool {
 	if volume == nil || node == "" || volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return false
@@ -180,11 +200,26 @@ func hostOf(term *corev1.NodeSelectorTerm, node string) string {
 func describeStrandedVolumes(in Input) string {
 	node := in.StatefulPod.Status.Node
 	switch {
-	case !in.NodeGone || in.Reach == nil || len(in.Reach.Local) == 0:
+	case !in.NodeGone || in.Reach == nil:
+		return ""
+	case len(in.Reach.OtherLocal) > 0:
+		return describeLostTemplatePVCs(*in.Reach, node)
+	case len(in.Reach.Local) == 0:
 		return ""
 	case in.Reach.NodeLocal:
 		return fmt.Sprintf("its volumes can only be used on node %s, which is gone; a swap moves the pod to another node, or it restarts when that node is back", node)
 	}
 	return fmt.Sprintf("the data of PVC %s was kept on node %s, which is gone, but the pod's other PVCs are intact; delete the lost PVC, and it is recreated "+
 		"empty", strings.Join(in.Reach.Local, ", "), node)
+}
+
+// describeLostTemplatePVCs returns the message for a lost node that had a PVC which the pod template names. Only the user can recreate that PVC.
+func describeLostTemplatePVCs(reach Reach, node string) string {
+	lost := strings.Join(slices.Concat(reach.Local, reach.OtherLocal), ", ")
+	message := fmt.Sprintf("the data of PVC %s was kept on node %s, which is gone; if that node will not return, delete PVC %s and create it again "+
+		"yourself, because the pod template names it", lost, node, strings.Join(reach.OtherLocal, ", "))
+	if len(reach.Local) > 0 {
+		message += fmt.Sprintf("; also delete PVC %s, which is recreated empty", strings.Join(reach.Local, ", "))
+	}
+	return message
 }

@@ -1,6 +1,7 @@
 package statefulpod
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -141,5 +142,55 @@ func TestAPodThatWaitsForItsNodeLooksForAnotherOne(t *testing.T) {
 	require.Zero(t, Make(l.Input).Wake)
 	require.Equal(t, v1alpha1.StatefulPodStatus{NodeBound: true, NodeLocal: true}, v1alpha1.StatefulPodStatus{
 		NodeBound: Make(l.Input).Status.NodeBound, NodeLocal: Make(l.Input).Status.NodeLocal,
+	})
+}
+
+func TestPodSelectsNode(t *testing.T) {
+	long := strings.Repeat("rack-7.", 20) + "example.com"
+	for name, c := range map[string]struct {
+		operator corev1.NodeSelectorOperator
+		node     string
+		selects  bool
+	}{
+		"required long name":     {corev1.NodeSelectorOpIn, long, true},
+		"not the required name":  {corev1.NodeSelectorOpIn, "n1", false},
+		"avoided long name":      {corev1.NodeSelectorOpNotIn, long, false},
+		"not the avoided name":   {corev1.NodeSelectorOpNotIn, "n1", true},
+		"operator for no fields": {corev1.NodeSelectorOpExists, long, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := &corev1.Pod{}
+			byName := corev1.NodeSelectorTerm{MatchFields: []corev1.NodeSelectorRequirement{needs(nodeNameField, c.operator, long)}}
+			addRequiredNodeAffinity(&pod.Spec, &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{byName}})
+			require.Equal(t, c.selects, PodSelectsNode(pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: c.node}}))
+		})
+	}
+}
+
+func TestStrandedVolumes(t *testing.T) {
+	onLostNode := term(in(corev1.LabelHostname, "n1.example.com"))
+	named := disk("shared", onLostNode)
+	named.Other = true
+	replaced := disk("shared")
+	replaced.Other = true
+	planFor := func(volumes ...Volume) Plan {
+		l := statefulPod().claims("data").claim("data-db-0").nodeGone(false)
+		l.Reach = new(ReachOf(volumes, "n1", zones()[1:]))
+		return Make(l.Input)
+	}
+	const advice = " was kept on node n1, which is gone; if that node will not return, delete PVC shared and create it again yourself, because the pod template names it"
+
+	t.Run("own PVC and template's PVC", func(t *testing.T) {
+		p := planFor(disk("data-db-0", onLostNode), named)
+		require.Equal(t, Nothing, p.Verb)
+		require.Equal(t, "the data of PVC data-db-0, shared"+advice+"; also delete PVC data-db-0, which is recreated empty", p.Status.Message)
+	})
+	t.Run("only the template's PVC", func(t *testing.T) {
+		p := planFor(disk("data-db-0"), named)
+		require.Equal(t, Nothing, p.Verb)
+		require.Equal(t, "the data of PVC shared"+advice, p.Status.Message)
+	})
+	t.Run("after the PVC is replaced", func(t *testing.T) {
+		require.Equal(t, CreatePod, planFor(disk("data-db-0"), replaced).Verb)
 	})
 }
