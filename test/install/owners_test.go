@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -305,8 +306,10 @@ func stoppedMemberIsRestarted(u *tenant) {
 // cass-operator deletes the PVC and then the pod. Scylla's operator evicts it.
 func memberIsReplaced(u *tenant) {
 	u.operated("open", "", u.localVolumes())
+	// A new PVC could bind the fourth local volume, whose node another member may have taken by then.
+	u.kubectl("delete pv", u.spareLocalVolume())
 	for pod, take := range map[string]func(string){"db-0": u.triesToDelete, "db-1": func(pod string) {
-		u.watches("the eviction", func() string { return fmt.Sprint(u.evict(pod)) }, func(answer string) bool { return !strings.Contains(answer, "asking") })
+		u.watches("the eviction", func() string { return fmt.Sprint(u.evict(pod)) }, func(answer string) bool { return !strings.Contains(answer, "can be retried") })
 	}} {
 		claim := "get pvc data-" + pod + " -o jsonpath={.metadata.uid}"
 		was := u.kubectl(claim)
@@ -318,4 +321,13 @@ func memberIsReplaced(u *tenant) {
 		require.NotEqual(u, was, u.kubectl(claim))
 		u.awaits("set db 3 Stable")
 	}
+}
+
+// spareLocalVolume returns the name of the one volume of localVolumes that three pods leave unbound.
+func (u *tenant) spareLocalVolume() string {
+	bound := strings.Fields(u.kubectl("get pvc -o jsonpath={.items[*].spec.volumeName}"))
+	volumes := []string{u.ns + "-0", u.ns + "-1", u.ns + "-2", u.ns + "-3"}
+	spare := slices.DeleteFunc(volumes, func(name string) bool { return slices.Contains(bound, name) })
+	require.Len(u, spare, 1)
+	return spare[0]
 }

@@ -37,7 +37,7 @@ func TestWithoutWebhooks(t *testing.T) {
 			want: `SpecInvalid spec.template.spec.containers[0].volumeMounts[0].name: there is no volume "none"`},
 		"a canary without containers": {spec: `canaries: [{name: a, count: 1, template: {spec: {}}}]`, want: "TemplateInvalid spec.canaries[a].template"},
 		"canaries that overlap": {spec: `canaries: [{name: a, indices: [1], template: ` + plain + `}, {name: b, indices: [1], template: ` + plain + `}]`,
-			want: "SpecInvalid spec.canaries[b].indices: 1 is canary a's already"},
+			want: "SpecInvalid spec.canaries[b].indices: 1 already belongs to canary a"},
 		"a canary that never runs": {spec: `reservedIndices: [1], canaries: [{name: a, indices: [1], template: ` + plain + `}]`,
 			want: "SpecInvalid spec.canaries[a].indices: 1 is in spec.reservedIndices"},
 		"only canaries":           {spec: `canaries: [{name: a, count: 2147483647, template: ` + plain + `}]`, want: "SpecInvalid spec.canaries: the canaries would take 2147483647 of 3 pods"},
