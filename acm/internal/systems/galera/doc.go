@@ -48,6 +48,8 @@ package galera
 //     (agent/decide_test.go "TestCommandsSayWhereToStartFrom")
 //   - The server recovers a position. In truth a full copy was cut off, and tables are missing.
 //     (agent/decide_test.go "a full copy was cut off")
+//   - grastate.dat has the zero UUID, as during a full copy. In truth DDL was interrupted, and the member has all rows.
+//     (agent/decide_test.go "it was killed during DDL")
 //   - A member says Synced. In truth it has been so for half a second.
 //     (members_test.go "TestSyncedCountsFromTheLastInterruption")
 //   - Three pods count three members each. In truth they are of two clusters.

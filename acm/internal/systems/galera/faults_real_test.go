@@ -48,6 +48,9 @@ func TestAgentUnderFaults(t *testing.T) {
 	m.startNext(all)
 	m.startNext(all)
 	check := ct.Write(t, load.Galera, []string{m.Address(0) + ":3306", m.Address(1) + ":3306", m.Address(2) + ":3306"})
+	for i := range 3 {
+		m.exec(i, "SELECT COUNT(*) FROM assent.writes") // waits for CREATE TABLE: a member that is killed during DDL reports no position
+	}
 
 	t.Log("all members are killed, and the eviction is refused")
 	m.Kill(1, 2, 0)

@@ -36,6 +36,9 @@ const (
 	headerTimeout = 5 * time.Second
 	// stateFile is where Galera writes what it knows of the data.
 	stateFile = "grastate.dat"
+	// copyMarkerFile exists while the member receives a copy, and stays if the container is killed meanwhile. wsrep_sst_rsync and
+	// wsrep_sst_mariabackup remove it whenever they exit, also after a failure.
+	copyMarkerFile = "sst_in_progress"
 )
 
 // Options of an agent.
@@ -104,6 +107,8 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 		}
 		log.InfoIfChanged("next", "decided", "next", string(do), "why", why)
 		switch {
+		case do == join && report.Position != nil && !report.Position.Empty():
+			return o.joinCommand(report.Position, peers), o.removeCopyMarker()
 		case do == join:
 			return o.joinCommand(report.Position, peers), nil
 		case do == begin:
@@ -126,9 +131,17 @@ func Await(ctx context.Context, o Options) ([]string, error) {
 
 // recoverPosition runs the server with --wsrep-recover, and reports the position of the data. A directory without tables counts as
 // no data, and so does an incomplete copy.
+//
+// Galera writes the zero UUID to grastate.dat during a copy, during every DDL statement, and when it finds the data inconsistent
+// (SavedState::mark_unsafe and mark_corrupt). The server may recover a position in each case. Without copyMarkerFile the member
+// may have the most rows, or may lack tables, so its position is unknown.
 func (o Options) recoverPosition(ctx context.Context) client.Report {
+	savedUUID, hasStateFile := o.readSavedUUID()
+	lacksHistory := hasStateFile && (savedUUID == "" || savedUUID == client.NoHistory)
+	_, markerErr := os.Stat(filepath.Join(o.DataDir, copyMarkerFile))
+	incompleteCopy := lacksHistory && markerErr == nil
 	_, err := os.Stat(filepath.Join(o.DataDir, "ibdata1"))
-	if errors.Is(err, os.ErrNotExist) || o.hasIncompleteCopy() {
+	if errors.Is(err, os.ErrNotExist) || incompleteCopy {
 		return client.Report{Position: &client.Position{UUID: client.NoHistory, Seqno: -1}}
 	}
 	// Without an address the server refuses to work, though it does not use it here. It would take clients for a
@@ -138,21 +151,47 @@ func (o Options) recoverPosition(ctx context.Context) client.Report {
 	if err := errors.Join(err, parseErr); err != nil {
 		return client.Report{LastError: err.Error()}
 	}
+	// Galera creates grastate.dat empty, and first writes it when the member is in a cluster.
+	neverInCluster := savedUUID == "" && position.Empty()
+	if lacksHistory && !neverInCluster {
+		return client.Report{LastError: fmt.Sprintf(
+			"%[1]s names no history: a DDL statement or a copy was interrupted, or the data is inconsistent. The server recovers the position %[2]s. "+
+				"If no member runs and this member's data is complete, delete %[1]s and restart the container",
+			filepath.Join(o.DataDir, stateFile), position,
+		)}
+	}
 	return client.Report{Position: &position}
 }
 
 var historyUUID = regexp.MustCompile(`(?m)^uuid:\s*([0-9a-fA-F-]{36})`)
 
-// hasIncompleteCopy reports whether grastate.dat names no history. That happens during a full copy of another member's data, and
-// after an interrupted copy. The server still recovers a position then, but tables are missing. Without the file, as in
-// a restored backup, the data counts.
-func (o Options) hasIncompleteCopy() bool {
+// readSavedUUID returns the UUID in grastate.dat, or "" if the file has none. A restored backup has no such file.
+func (o Options) readSavedUUID() (uuid string, hasStateFile bool) {
 	state, err := os.ReadFile(filepath.Join(o.DataDir, stateFile))
 	if err != nil {
-		return false
+		return "", false
 	}
 	named := historyUUID.FindSubmatch(state)
-	return named == nil || string(named[1]) == client.NoHistory
+	if named == nil {
+		return "", true
+	}
+	return string(named[1]), true
+}
+
+// removeCopyMarker removes copyMarkerFile before the server starts on its own data. Otherwise the file stays until the next copy, and
+// a crash during DDL would count as an incomplete copy.
+func (o Options) removeCopyMarker() error {
+	err := os.Remove(filepath.Join(o.DataDir, copyMarkerFile))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = o.syncDataDir()
+	}
+	if err != nil {
+		return fmt.Errorf("removing the marker of an earlier copy: %w", err)
+	}
+	return nil
 }
 
 // runWithServerArgs runs a binary with the server's own arguments and more, and returns its output.
@@ -249,6 +288,9 @@ func (o Options) joinCommand(own *client.Position, peers map[string]peer) []stri
 
 // prepareBootstrap prepares the data, and returns the command for a member that begins the cluster.
 func (o Options) prepareBootstrap(ctx context.Context, own client.Position) ([]string, error) {
+	if err := o.removeCopyMarker(); err != nil {
+		return nil, err
+	}
 	args := append(slices.Clip(o.Server), "--wsrep-cluster-address="+o.ports.ClusterAddress(o.Address), "--wsrep-new-cluster")
 	if !own.Empty() {
 		return append(args, "--wsrep-start-position="+own.String()), allowBootstrap(filepath.Join(o.DataDir, stateFile), own)
@@ -268,7 +310,7 @@ func allowBootstrap(file string, own client.Position) error {
 		return nil
 	}
 	if err == nil {
-		err = agent.ReplaceFile(file, text) // an empty file would count as no data
+		err = agent.ReplaceFile(file, text) // an empty file would make the position unknown
 	}
 	if err != nil {
 		return fmt.Errorf("allowing the member to begin the cluster: %w", err)

@@ -137,7 +137,7 @@ func TestCommandsSayWhereToStartFrom(t *testing.T) {
 	require.NoError(t, err, "a backup was restored")
 }
 
-// An empty grastate.dat counts as no data, so a member with fewer rows would begin the cluster. A second name of the file shows
+// An empty grastate.dat makes the position unknown, so the recovery would wait for a person. A second name of the file shows
 // whether it was written in place.
 func TestAllowBootstrapNeverLeavesTheStateHalfWritten(t *testing.T) {
 	const was = "uuid: " + history + "\nseqno: 138\nsafe_to_bootstrap: 0\n"
@@ -153,6 +153,8 @@ func TestAllowBootstrapNeverLeavesTheStateHalfWritten(t *testing.T) {
 // What MariaDB 10.11 leaves behind, and what it says when it is started with --wsrep-recover.
 func TestHowFarTheDataIsTheServerTellsUnlessGaleraHasGivenItUp(t *testing.T) {
 	const recovered = `echo "[Note] WSREP: Recovered position: ` + history + `:148" >&2`
+	const noPosition = `echo "[Note] WSREP: Recovered position: ` + client.NoHistory + `:-1" >&2`
+	leavesCopyMarker := map[string]bool{"a full copy was cut off": true, "the first copy of all was cut off": true, "a copy was cut off before it began": true}
 	state := func(uuid, seqno string, safe int) string {
 		return fmt.Sprintf("# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %s\nsafe_to_bootstrap: %d\n", uuid, seqno, safe)
 	}
@@ -166,6 +168,11 @@ func TestHowFarTheDataIsTheServerTellsUnlessGaleraHasGivenItUp(t *testing.T) {
 		"it was the last one to stop":         {state(history, "147", 1), recovered, at(148)},
 		"a full copy was cut off":             {state(client.NoHistory, "-1", 0), recovered, none()},
 		"the first copy of all was cut off":   {"", recovered, none()},
+		"it was killed during DDL":            {state(client.NoHistory, "-1", 0), recovered, nil},
+		"neither names a history any more":    {state(client.NoHistory, "-1", 0), noPosition, nil},
+		"a restored backup failed to start":   {"", recovered, nil},
+		"the first tables failed to start":    {"", noPosition, none()},
+		"a copy was cut off before it began":  {state(history, "-1", 0), recovered, at(148)},
 		"a backup was restored":               {"-", recovered, at(148)},
 		"its data is locked by another one":   {state(history, "-1", 0), `echo "[ERROR] InnoDB: Unable to lock ./ibdata1"; exit 1`, nil},
 		"it says nothing and ends as if well": {state(history, "-1", 0), "true", nil},
@@ -182,9 +189,53 @@ func TestHowFarTheDataIsTheServerTellsUnlessGaleraHasGivenItUp(t *testing.T) {
 			if c.state != "-" {
 				write(stateFile, c.state, 0o600)
 			}
+			if leavesCopyMarker[what] {
+				write("sst_in_progress", "", 0o600)
+			}
 			r := o.recoverPosition(t.Context())
 			require.Equal(t, c.want, r.Position)
 			require.Equal(t, c.want == nil, r.LastError != "")
+		})
+	}
+}
+
+// A marker that outlasts a start would make a later crash during DDL look like an interrupted copy.
+func TestAwaitCopyMarker(t *testing.T) {
+	for name, c := range map[string]struct {
+		savedUUID, bootstrap string
+		peerRuns             bool
+		want                 *client.Position
+	}{
+		"begins with data":              {savedUUID: history, bootstrap: history + ":148"},
+		"begins without data":           {savedUUID: client.NoHistory, bootstrap: First},
+		"joins with data":               {savedUUID: history, peerRuns: true},
+		"joins with an incomplete copy": {savedUUID: client.NoHistory, peerRuns: true, want: none()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("PATH", t.TempDir()) // hides mariadb-install-db
+			peerSQL, err := net.Listen("tcp", "127.0.71.24:0")
+			require.NoError(t, err)
+			defer func() { _ = peerSQL.Close() }()
+			dir := t.TempDir()
+			o := Options{
+				DataDir: dir, Address: "127.0.71.25", Server: []string{filepath.Join(dir, "server")}, PodInfo: filepath.Join(dir, "annotations"),
+				Clock: clock.RealClock{}, Log: slog.New(slog.DiscardHandler),
+			}
+			if c.peerRuns {
+				o.Peers = []string{"127.0.71.24"}
+			}
+			write := func(name, text string) {
+				require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755))
+			}
+			write("server", "#!/bin/sh\necho WSREP: Recovered position: "+history+":148\n")
+			write("annotations", fmt.Sprintf("assent.dev/galera-bootstrap=%q\nassent.dev/galera-port=\"%d\"\n", c.bootstrap, peerSQL.Addr().(*net.TCPAddr).Port))
+			write("ibdata1", "")
+			write("sst_in_progress", "")
+			write(stateFile, "uuid: "+c.savedUUID+"\n")
+			_, err = Await(t.Context(), o)
+			require.NoError(t, err)
+			write(stateFile, "uuid: "+client.NoHistory+"\n")
+			require.Equal(t, c.want, o.recoverPosition(t.Context()).Position)
 		})
 	}
 }

@@ -3,9 +3,9 @@
 //
 // A plain start is unsafe after a crash: the server does not know the position of its data. It takes a full copy of another
 // member's, or forms a cluster with others that do not know theirs either, and rows are lost. So the agent first lets the
-// server recover its position (--wsrep-recover); the number in grastate.dat may be an old one. The recovered position is wrong
-// only if that file names no history: a full copy of another member's data was interrupted, and what is there
-// counts as no data. Then:
+// server recover its position (--wsrep-recover); the number in grastate.dat may be an old one. The recovered position is in doubt
+// only if that file names no history. If sst_in_progress exists too, a copy of another member's data was interrupted, and what is
+// there counts as no data. Otherwise the position is unknown, as after a crash during DDL: the member can only join. Then:
 //
 //   - Another member runs: the member joins it, from its position on. Several join one after another.
 //   - None runs: the agent waits, and serves its position over HTTP. The policy compares all positions and lets the most advanced
