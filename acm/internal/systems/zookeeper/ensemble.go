@@ -209,6 +209,10 @@ func (e *ensemble) setRoleAndLag(m *facts.Member, pod string, s *server) {
 		return
 	}
 	lag := lagOf(s.zxid, e.newest)
+	// With leaderServes=no the leader reports no zxid (Leader.lead). It lacks nothing: in Zab, only the leader proposes transactions.
+	if s.zxidUnknown {
+		lag = 0
+	}
 	m.Lag = &lag
 	m.CaughtUp = new(lag <= maxLag)
 }
@@ -233,6 +237,8 @@ func (e *ensemble) rawFacts() map[string]any {
 		row := map[string]any{"serving": a.Value.mode != ""}
 		if a.Value.mode != "" {
 			row["mode"] = a.Value.mode
+		}
+		if a.Value.mode != "" && !a.Value.zxidUnknown {
 			row["zxid"] = float64(a.Value.zxid)
 		}
 		members[pod] = row

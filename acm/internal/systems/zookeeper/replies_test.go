@@ -354,6 +354,24 @@ func TestLagIsWithinTheNewestEpoch(t *testing.T) {
 	require.False(t, *p.collect(p.pods()).Members["zk-0"].CaughtUp)
 }
 
+func TestLag(t *testing.T) {
+	t.Run("leader that takes no clients", func(t *testing.T) {
+		p := play(t)
+		p.serve(0x500000010, 0x500009000, 0x500009000)
+		p.members[2].say(map[string]string{
+			"srvr": idleReply, "mntr": idleReply, "conf": idleReply,
+			"monitor": `{"server_state": "leader", "quorum_size": 3, "synced_followers": 2, "synced_non_voting_followers": 0, "error": null}`,
+		})
+		f := p.collect(p.pods())
+		require.Equal(t, "zk-2", f.Election.Leader)
+		require.Equal(t, new(0.0), f.Members["zk-2"].Lag)
+		require.True(t, *f.Members["zk-2"].CaughtUp)
+		require.True(t, *f.Members["zk-1"].CaughtUp)
+		require.False(t, *f.Members["zk-0"].CaughtUp)
+		require.Equal(t, map[string]any{"serving": true, "mode": leader}, collecttest.Raw(f, "members").(map[string]any)["zk-2"])
+	})
+}
+
 // edit changes one reply of each member.
 func (p *played) edit(word string, change func(string) string) {
 	for _, m := range p.members {

@@ -19,6 +19,8 @@ type server struct {
 	mode string
 	// zxid of the last transaction that it has: the epoch in the upper half, a number within it in the lower one.
 	zxid uint64
+	// zxidUnknown is true for a leader that does not answer srvr.
+	zxidUnknown bool
 	// connections is nil if not reported.
 	connections *float64
 	// votersInSync counts the voters that are in sync with the leader, itself included, and size all voters; 0 if not reported.
@@ -93,6 +95,7 @@ func (s *server) readMonitorValues(f map[string]string) {
 	// With leaderServes=no the leader takes no clients, and reports its mode only here.
 	if s.mode == "" && s.votersInSync > s.size/2 {
 		s.mode = leader
+		s.zxidUnknown = true
 	}
 }
 
