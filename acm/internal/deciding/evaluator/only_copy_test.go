@@ -1,6 +1,7 @@
 package evaluator
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,6 +44,22 @@ func TestOnlyCopy(t *testing.T) {
 		for name, step := range map[string]decision.Instance{"one of two copies": losesDisk(2), "a restart": waits(1), "a real swap": replaced} {
 			require.Equal(t, decision.Approve, one(t, askWithOnlyCopy(t, step)).Verdict, name)
 		}
+	})
+
+	t.Run("among many shards whose other copy is down", func(t *testing.T) {
+		c := newFixture(t)
+		c.down[2] = true
+		c.cap = 2
+		c.settle(losesDisk(1))
+		c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome { return decision.Outcome{Approve: true} }
+		shards := map[string]*facts.Shard{"z": {Replicas: []string{"a-1"}, InSync: []string{"a-1"}}}
+		for n := range 20 {
+			shards[fmt.Sprintf("a%02d", n)] = &facts.Shard{Replicas: []string{"a-1", "a-2"}, InSync: []string{"a-1"}}
+		}
+		c.facts.Apply(facts.Changes{Reports: []facts.Report{{Collector: "x", OK: true, AsOf: decision.Unix(c.clock.Now()), Facts: &facts.Facts{Shards: shards}}}})
+		d := one(t, c.evaluator.Evaluate(t.Context(), c.request(losesDisk(1))).Decisions)
+		require.Equal(t, []string{decision.CodeOnlyCopy}, codes(d))
+		require.Contains(t, d.Reasons[0].Message, "shard z")
 	})
 
 	t.Run("a system that replicates nothing", func(t *testing.T) {

@@ -239,6 +239,7 @@ func (d *derivation) disturbedShards(v *shardView) []string {
 }
 
 // worstShards returns the shards with the most other copies down, and those with the fewest copies left, sorted by name.
+// Of shards with equally many copies left, the smaller comes first. So a shard with only one copy is not cut for one whose other copies are down.
 func worstShards(all []Membership) []Membership {
 	pick := map[string]Membership{}
 	pickFirstBy := func(order func(a, b Membership) int) {
@@ -248,6 +249,8 @@ func worstShards(all []Membership) []Membership {
 		}
 	}
 	pickFirstBy(func(a, b Membership) int { return cmp.Compare(b.OthersDown, a.OthersDown) })
-	pickFirstBy(func(a, b Membership) int { return cmp.Compare(a.Size-a.OthersDown, b.Size-b.OthersDown) })
+	pickFirstBy(func(a, b Membership) int {
+		return cmp.Or(cmp.Compare(a.Size-a.OthersDown, b.Size-b.OthersDown), cmp.Compare(a.Size, b.Size))
+	})
 	return slices.SortedFunc(maps.Values(pick), func(a, b Membership) int { return cmp.Compare(a.Name, b.Name) })
 }
