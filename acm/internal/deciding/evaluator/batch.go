@@ -129,7 +129,7 @@ func (ev *Evaluator) newBatch(ctx context.Context, s *decision.State, p contract
 		cap: decision.NewCapUsage(s.Caps), unchanged: ev.previous.isUnchangedIn(current), viewsWithout: map[string]factsView{},
 		cached: make(map[decision.Step]*cachedResult, len(ev.cached)), deadline: now.Add(ev.timeForBatch(ctx)),
 		inputs: decision.Batch{
-			Now: now, State: s, View: ev.view, Flight: flight, History: s.History.At(now), Options: p.Options, BacklogPods: ev.backlogCache.Pods(s.Backlog),
+			Now: now, State: s, Flight: flight, History: s.History.At(now), Options: p.Options, BacklogPods: ev.backlogCache.Pods(s.Backlog),
 		},
 	}
 	ev.previous = current
@@ -169,7 +169,7 @@ func (b *batch) decideInstance(ctx context.Context, i *decision.Instance) *decis
 		return b.systemDefer(i, fault)
 	}
 	fault, unknown := b.fresh.checkFactsFor(i, b.snapshot, false)
-	if fault != nil && b.snapshot.Pods().Len() == 1 && b.inputs.Derive(i).OnlyPodMayGo() {
+	if fault != nil && b.snapshot.Pods().Len() == 1 && b.deriveInput(i, b.view).OnlyPodMayGo() {
 		fault, unknown = b.fresh.checkFactsFor(i, b.snapshot, true)
 	}
 	basis := factBasis{unknown: unknown}
@@ -202,6 +202,12 @@ func (b *batch) decideInstance(ctx context.Context, i *decision.Instance) *decis
 	return b.evaluatePolicy(ctx, policy, i, basis, blocked)
 }
 
+// deriveInput returns the policy's input for one instance. Each caller names the view, since the steps of one request see different facts.
+func (b *batch) deriveInput(i *decision.Instance, view *decision.View) *decision.Question {
+	b.inputs.View = view
+	return b.inputs.Derive(i)
+}
+
 // canRepeatDefer reports whether a cached defer of the policy is given again: either nothing has changed, or the step was already
 // evaluated in this round. Otherwise a request that runs out of time would start over with every change, and never reach its last steps.
 func (b *batch) canRepeatDefer(m *cachedResult, basisKey string) bool {
@@ -216,8 +222,7 @@ func (b *batch) canRepeatDefer(m *cachedResult, basisKey string) bool {
 func (b *batch) evaluatePolicy(ctx context.Context, policy contract.Policy, i *decision.Instance, basis factBasis, blocked string) *decision.Decision {
 	began := b.Clock.Now()
 	visible := b.factsWithout(basis.unknown)
-	b.inputs.View = visible.view
-	q := b.inputs.Derive(i)
+	q := b.deriveInput(i, visible.view)
 	// The policy is not evaluated: it could move a leader for a step that never follows.
 	if refusal := q.RebuildRefusal(b.snapshot); refusal != nil {
 		return b.systemDefer(i, refusal)

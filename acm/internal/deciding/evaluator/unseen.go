@@ -9,7 +9,7 @@ import (
 )
 
 // unseenDrain reports whether the step is a drain that missing facts about the members may no longer block, and returns the failing
-// collectors. It may change b.inputs.View. The operator's record has how long the members have been unseen.
+// collectors. The operator's record has how long the members have been unseen.
 // This ACM's own facts must confirm that they still are.
 func (b *batch) unseenDrain(i *decision.Instance) (failing []string, unseen bool) {
 	bound, _ := b.policy.(judge.Bound)
@@ -31,8 +31,7 @@ func (b *batch) unseenDrain(i *decision.Instance) (failing []string, unseen bool
 	if !judge.NoMemberSeen(b.fresh.manifest, visible.snapshot) {
 		return nil, false
 	}
-	b.inputs.View = visible.view
-	return failing, !b.inputs.Derive(i).HoldsUnseen(b.inputs.State, b.snapshot)
+	return failing, !b.deriveInput(i, visible.view).HoldsUnseen(b.inputs.State, b.snapshot)
 }
 
 // waiveMissingFacts returns the input and the facts for an unseen drain. It returns a nil input if nothing is waived, so that the usual
@@ -51,6 +50,5 @@ func (b *batch) waiveMissingFacts(
 	ofSystem := slices.DeleteFunc(slices.Clone(b.fresh.collectors), func(name string) bool { return !b.fresh.manifest.Collectors[name].OfSystem })
 	snapshot := visible.snapshot.Without(ofSystem...).WithoutMembers()
 	blind := factsView{snapshot, decision.NewView(snapshot, b.view)}
-	b.inputs.View = blind.view
-	return judge.WaiveUnknown(ctx, b.policy, b.inputs.Derive(i), snapshot), blind
+	return judge.WaiveUnknown(ctx, b.policy, b.deriveInput(i, blind.view), snapshot), blind
 }
