@@ -83,10 +83,14 @@ func applyRows[V any](old *Table[V], rows map[string]*V, replace bool) (*Table[V
 			changed[name] = [2]*V{was, row}
 		}
 	}
+	wantedRows := 0
 	for name, row := range rows {
 		put(name, row)
+		if row != nil {
+			wantedRows++
+		}
 	}
-	if replace && e.buildTable().Len() != len(rows) {
+	if replace && e.buildTable().Len() != wantedRows {
 		for name := range old.All() {
 			if _, stays := rows[name]; !stays {
 				put(name, nil)
