@@ -1,6 +1,7 @@
 package teampolicy
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -117,11 +118,11 @@ func withToken[T any](ctx context.Context, token chan struct{}, work func() (T, 
 // time left. last may be nil.
 func (n *namespace) loadContent(ctx context.Context, c *bundle.Content, last *bundle.Loaded) (*bundle.Loaded, error) {
 	if last != nil && last.Content.Digest == c.Digest {
-		return last, nil
+		return withSignatures(last, c.Signatures), nil
 	}
 	return withToken(ctx, n.compiling, func() (loaded *bundle.Loaded, err error) {
 		if n.latest != nil && n.latest.Content.Digest == c.Digest {
-			return n.latest, nil
+			return withSignatures(n.latest, c.Signatures), nil
 		}
 		o := n.registry.o
 		overdrawnMillis := -n.cpuLimiter().TokensAt(o.Clock.Now())
@@ -142,6 +143,19 @@ func (n *namespace) loadContent(ctx context.Context, c *bundle.Content, last *bu
 		}
 		return loaded, cmp.Or(ctx.Err(), err)
 	})
+}
+
+// withSignatures returns the bundle with these signatures, and does not change loaded. The digest does not cover signatures, and the same
+// files get new ones when a key is rotated. The content is verified again later, and is stored with the last good rules.
+func withSignatures(loaded *bundle.Loaded, signatures []byte) *bundle.Loaded {
+	if bytes.Equal(loaded.Content.Signatures, signatures) {
+		return loaded
+	}
+	content := *loaded.Content
+	content.Signatures = signatures
+	signedAgain := *loaded
+	signedAgain.Content = &content
+	return &signedAgain
 }
 
 var errTooManyReads = errors.New("the Policies of this namespace name more Secrets and Services than the ACM reads in a second; name fewer")
