@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"assent.dev/assent/acm/internal/model/contract"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/policies/action"
@@ -49,7 +50,7 @@ func (d *declaredActions) FactsOf(need string) map[string]string {
 }
 
 // runShipped runs the action that the ACM ships for the application's system.
-func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) (err error) {
+func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, record *v1alpha1.ActionRecord) error {
 	bound, fault := r.policyWithoutFloor(r.Resolve(a.Namespace, a.Policy))
 	switch {
 	case fault != nil:
@@ -57,22 +58,61 @@ func (r *Registry) runShipped(ctx context.Context, a decision.ApplicationRef, re
 	case bound.Observe && record.UndoingSince == nil:
 		return errors.New("the Policy's mode is Observe")
 	}
+	collectors := bound.Manifest().Collectors
+	name, err := r.collectorForAction(a, collectors, record.Need.Action)
+	if err != nil {
+		return err
+	}
 	c, _ := bound.Team.(access)
 	c.registry = r
-	for name, collector := range bound.Manifest().Collectors {
-		if r.o.Actions[name] == nil {
-			continue
-		}
-		remote := agent.Remote{Application: a, Need: record.Need, Undo: record.UndoingSince != nil, Pods: r.podsOf(a, c), Settings: collector.Settings, Clock: r.o.Clock}
-		remote.Secrets, err = c.Folder(ctx, a, name, remote.Pods)
-		if err != nil {
-			return err
-		}
-		ctx, end := memory.Replies.Allow(ctx, a.Namespace)
-		defer end()
-		return remote.Run(ctx, r.o.Actions[name])
+	remote := agent.Remote{
+		Application: a, Need: record.Need, Undo: record.UndoingSince != nil, Pods: r.podsOf(a, c), Settings: collectors[name].Settings, Clock: r.o.Clock,
 	}
-	return fmt.Errorf("no collector of policy %s has an action of its own for %s; declare one in a Policy's spec.actions", a.Policy, record.Need.Action)
+	remote.Secrets, err = c.Folder(ctx, a, name, remote.Pods)
+	if err != nil {
+		return err
+	}
+	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
+	defer end()
+	return remote.Run(ctx, r.o.Actions[name])
+}
+
+// collectorForAction returns the collector whose system gets a built-in action. A need names no system. So of several collectors with
+// actions, only one that the rules behind the need have declared can be chosen.
+func (r *Registry) collectorForAction(a decision.ApplicationRef, collectors map[string]contract.CollectorSpec, need string) (string, error) {
+	withActions := slices.DeleteFunc(sortedKeys(collectors), func(name string) bool { return r.o.Actions[name] == nil })
+	if len(withActions) == 0 {
+		return "", fmt.Errorf("no collector of policy %s has an action of its own for %s; declare one in a Policy's spec.actions", a.Policy, need)
+	}
+	if len(withActions) == 1 {
+		return withActions[0], nil
+	}
+	if source := r.onlySourceOfRules(a); source != nil {
+		declared := source.Policy.Manifest().Collectors
+		ofRules := slices.DeleteFunc(slices.Clone(withActions), func(name string) bool {
+			_, found := declared[name]
+			return !found
+		})
+		if len(ofRules) == 1 {
+			return ofRules[0], nil
+		}
+	}
+	return "", fmt.Errorf("policy %s has the collectors %s, and %s could be meant for any of them; keep only one, or declare the action in a Policy's spec.actions",
+		a.Policy, strings.Join(withActions, ", "), need)
+}
+
+// onlySourceOfRules returns the bundle that the application's Policy builds on. It returns nil without a Policy, and if the Policy adds
+// Rego, which may name a need for a collector that the Policy adds.
+func (r *Registry) onlySourceOfRules(a decision.ApplicationRef) *bundle.Loaded {
+	s := r.stateOf(a.Namespace, a.Policy)
+	if s == nil || s.good == nil || s.good.spec.Rego != "" {
+		return nil
+	}
+	if s.good.own != nil {
+		return s.good.own
+	}
+	extended, _ := r.o.Bundles.LastGood(s.good.spec.Extends)
+	return extended
 }
 
 // podsOf returns the application's current pods, with their ports set.
