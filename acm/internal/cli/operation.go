@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -147,8 +149,8 @@ func (o *operationFile) toState(policy string, seen *facts.Snapshot, now time.Ti
 // pod's name.
 func (o *operationFile) addInstance(s *decision.State, in step, state string, seen *facts.Snapshot, now time.Time) {
 	pod := seen.Pods().Get(in.Pod)
-	set, index := splitPodName(in.Pod)
-	incarnation := in.Incarnation
+	set, index, incarnation := splitPodName(in.Pod)
+	incarnation = cmp.Or(in.Incarnation, incarnation)
 	if pod != nil {
 		set = pod.Set
 		index = pod.Index
@@ -285,15 +287,16 @@ func rangesOf(indices sets.Set[int]) []facts.Range {
 	return ranges
 }
 
-// splitPodName splits "<set>-<index>". For a name without an index, it returns the whole name and 0.
-func splitPodName(pod string) (set string, index int) {
-	for i := len(pod) - 1; i > 0; i-- {
-		if pod[i] == '-' {
-			if _, err := fmt.Sscanf(pod[i+1:], "%d", &index); err == nil {
-				return pod[:i], index
-			}
-			break
-		}
+// podNameParts is like podName, but accepts any set and any index, since it only reads names and validates none.
+var podNameParts = regexp.MustCompile(`^(.+)-([0-9]+)(?:-i([0-9]+))?$`)
+
+// splitPodName splits "<set>-<index>" or "<set>-<index>-i<incarnation>". For a name without an index, it returns the whole name and zeros.
+func splitPodName(pod string) (set string, index, incarnation int) {
+	parts := podNameParts.FindStringSubmatch(pod)
+	if parts == nil {
+		return pod, 0, 0
 	}
-	return pod, 0
+	index, _ = strconv.Atoi(parts[2])       //nolint:errcheck // digits
+	incarnation, _ = strconv.Atoi(parts[3]) //nolint:errcheck // digits, or none for 0
+	return parts[1], index, incarnation
 }

@@ -123,7 +123,7 @@ func (o *previewOptions) printDecisions(out io.Writer, response *acmv1.PreviewRe
 
 // decisionFromProto converts a decision of the protocol to the form of the decision log.
 func decisionFromProto(d *acmv1.Decision, kind string) decisionlog.Decision {
-	set, _ := splitPodName(d.GetPod())
+	set, _, _ := splitPodName(d.GetPod())
 	r := decisionlog.Decision{
 		Operation: d.GetOperation(), Type: decision.Type(kind), Stage: decision.Stage(d.GetStage().Code()),
 		Set: set, Pod: d.GetPod(), Verdict: decision.Verdict(d.GetVerdict().Code()),
