@@ -31,6 +31,8 @@ const (
 	askEvery       = 500 * time.Millisecond
 	serverFile     = "redis.conf"
 	sentinelFile   = "sentinel.conf"
+	// startOver is advice for the user. After a reset the Sentinels list no replica, so an empty master may start.
+	startOver = "run SENTINEL RESET " + masterName + " on each Sentinel to start over without data"
 )
 
 // InitOptions of what is done before a pod's server and Sentinel start. All fields but Secrets and Settings are needed.
@@ -59,7 +61,7 @@ type InitOptions struct {
 //
 //	they name another server       follow that server
 //	they still name this pod       give its replicas time to take over
-//	no answer, the server has run  keep its last role
+//	no answer, the server has run  keep its last role, but wait if it was the master and its data is gone
 //	no answer, the server is new   wait, unless the approval says that the application begins
 func Init(ctx context.Context, o InitOptions) error {
 	s := situation{own: net.JoinHostPort(o.Host, serverPort), first: net.JoinHostPort(o.First, serverPort)}
@@ -72,9 +74,9 @@ func Init(ctx context.Context, o InitOptions) error {
 	if err != nil {
 		return err
 	}
-	s.hasData = hasData(o.Dir)
 	for began := o.Clock.Now(); ; {
 		s.waited = o.Clock.Since(began)
+		s.hasData = hasData(o.Dir) // the user may end a wait by creating appendonlydir
 		s.askSentinels(ctx, o)
 		master, wait := s.chooseMaster()
 		if wait == "" {
@@ -109,14 +111,20 @@ func (s *situation) chooseMaster() (address, wait string) {
 	switch {
 	case s.namedMaster != "" && s.namedMaster != s.own:
 		return s.namedMaster, ""
-	case s.namedMaster != "" && s.candidates > 0 && (s.waited < takeOverWithin || !s.hasData):
+	case s.namedMaster != "" && s.candidates > 0 && s.waited < takeOverWithin:
 		return "", "the Sentinels still name it as master; a replica is to take over"
+	case s.namedMaster != "" && s.candidates > 0 && !s.hasData:
+		return "", "it is the master and its data is gone, so a replica is to take over: check that a majority of the Sentinels runs, or " + startOver
 	case s.namedMaster != "" && s.replicas > 0 && !s.hasData:
-		return "", "it is the master and its data is gone, which replicas may still have: start them, or delete redis.conf everywhere to start over"
+		return "", "it is the master and its data is gone, which replicas may still have: start them, or " + startOver
 	case s.namedMaster != "":
 		return s.own, ""
 	case s.hasRun && s.formerMaster != "":
 		return s.formerMaster, ""
+	case s.hasRun && !s.hasData:
+		// begins is no exception: the first pods keep that annotation after the application has got data.
+		return "", "it was the master and its data is gone, which replicas may still have, and no Sentinel reports a master: " +
+			"start the other pods and check --sentinels; if there is no other pod, create the empty directory appendonlydir in --dir to start without data"
 	case s.hasRun:
 		return s.own, ""
 	case s.begins:

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"k8s.io/utils/clock"
+	clocktesting "k8s.io/utils/clock/testing"
 )
 
 func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
@@ -42,6 +45,62 @@ func TestWhomAServerFollowsWhenItStarts(t *testing.T) {
 			require.Equal(t, c.wait == "", wait == "")
 		})
 	}
+}
+
+func TestChooseMaster(t *testing.T) {
+	const own, other = "redis-0:6379", "redis-1:6379"
+	for name, c := range map[string]struct {
+		situation
+		master, wait string
+	}{
+		"empty master, no Sentinel":             {situation{waited: time.Hour}, "", "create the empty directory appendonlydir"},
+		"empty master in one of the first pods": {situation{begins: true}, "", "its data is gone"},
+		// A whole cluster restarts without data: the replicas start, and their Sentinels answer.
+		"empty replica, no Sentinel":        {situation{formerMaster: other}, other, ""},
+		"empty master, replicas are listed": {situation{namedMaster: own, replicas: 2}, "", "SENTINEL RESET redis"},
+		"empty master, none takes over":     {situation{namedMaster: own, replicas: 2, candidates: 2, waited: time.Hour}, "", "SENTINEL RESET redis"},
+		"empty master, Sentinels are reset": {situation{namedMaster: own}, own, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := c.situation
+			s.own = own
+			s.first = own
+			s.hasRun = true
+			master, wait := s.chooseMaster()
+			require.Equal(t, c.master, master)
+			require.Contains(t, wait, c.wait)
+			require.Equal(t, c.wait == "", wait == "")
+		})
+	}
+}
+
+// hookedClock calls beforeWait for each timer, and then lets the timer end at once.
+type hookedClock struct {
+	*clocktesting.FakeClock
+	beforeWait func()
+}
+
+func (c hookedClock) NewTimer(d time.Duration) clock.Timer {
+	c.beforeWait()
+	timer := c.FakeClock.NewTimer(d)
+	c.Step(d)
+	return timer
+}
+
+func TestInit(t *testing.T) {
+	t.Run("empty master waits until the user creates appendonlydir", func(t *testing.T) {
+		dir := t.TempDir()
+		o := InitOptions{PodInfo: filepath.Join(dir, "annotations"), Host: "redis-0", First: "redis-0", Voters: 1, Dir: dir, Log: slog.New(slog.DiscardHandler)}
+		require.NoError(t, os.WriteFile(o.PodInfo, nil, 0o600))
+		require.NoError(t, o.writeConfigs("redis-0:6379", "redis-0:6379"))
+		waits := 0
+		o.Clock = hookedClock{clocktesting.NewFakeClock(time.Unix(0, 0)), func() {
+			waits++
+			require.NoError(t, os.Mkdir(filepath.Join(dir, "appendonlydir"), 0o700))
+		}}
+		require.NoError(t, Init(t.Context(), o))
+		require.Equal(t, 1, waits)
+	})
 }
 
 // An empty redis.conf would start a replica as master. A second name of a file shows whether it was written in place.
