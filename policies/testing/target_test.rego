@@ -180,13 +180,13 @@ shard_memberships(c, shards) := [all[id] | some id in sort(chosen)] if {
 
 # METADATA
 # title: The shards that are shown
-# description: Equal ones in order of name.
+# description: Of those with equally many copies left, the smaller comes first. Equal ones are in order of name.
 extremes(all) := object.keys(all) if count(all) <= 20
 
 extremes(all) := {m[1] | some m in array.slice(most_down, 0, 10)} | {m[1] | some m in array.slice(fewest_left, 0, 10)} if {
 	count(all) > 20
 	most_down := sort({[0 - m.others_down, id] | some id, m in all})
-	fewest_left := sort({[m.size - m.others_down, id] | some id, m in all})
+	fewest_left := sort({[[m.size - m.others_down, m.size], id] | some id, m in all})
 }
 
 # METADATA
