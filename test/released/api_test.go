@@ -146,13 +146,16 @@ func behindAlias(p *types.Package, name string) *types.Package {
 var (
 	changedType  = regexp.MustCompile(`: changed from (.*) to (.*)$`)
 	internalPath = regexp.MustCompile(regexp.QuoteMeta(module) + `(\w+/)*internal(/\w+)*\.`)
+	// renamedTypes are internal types that one released commit has under another name than the next. apidiff accepts that by itself,
+	// but prints both names if a type in the same signature has moved.
+	renamedTypes = strings.NewReplacer("(Remake,", "(Recreation,")
 )
 
 // incompatible leaves out the changes in which only an internal type has moved.
 func incompatible(old, today *types.Package) (messages []string) {
 	for _, c := range apidiff.Changes(old, today).Changes {
 		m := changedType.FindStringSubmatch(internalPath.ReplaceAllString(c.Message, ""))
-		if moved := m != nil && m[1] == m[2]; !c.Compatible && !moved {
+		if moved := m != nil && renamedTypes.Replace(m[1]) == m[2]; !c.Compatible && !moved {
 			messages = append(messages, c.Message)
 		}
 	}
