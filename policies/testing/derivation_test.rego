@@ -275,6 +275,16 @@ test_an_unhealthy_member_is_expected_while_its_pod_is_in_flight_or_drained if {
 	ask(object.union(sick, {"in_flight": {"db-2": {"type": "deployment"}}})).totals.unexpected.count == 0
 }
 
+test_an_unhealthy_target_is_unexpected_while_it_is_prepared if {
+	i := ask({
+		"members": {"db-1": {"healthy": false}},
+		"pods": {"db-1": {"ready": false, "since": testing.now - 10}},
+		"operation": {"pod": "db-1", "needs": {"flush": {"since": testing.now - 20}}},
+	})
+	i.target.down == false
+	i.totals.unexpected.examples == ["db-1"]
+}
+
 test_a_member_of_unknown_health_is_unexpected_even_in_flight if {
 	i := ask({"members": {"db-2": {"unknown": {"healthy": "time-out"}}, "gone-0": {"unknown": {"healthy": "time-out"}}}, "in_flight": {"db-2": {"type": "deployment"}}})
 	i.totals.unexpected.examples == ["db-2"]

@@ -34,7 +34,7 @@ package acm.testing
 #    - A replica is down when it is unavailable, going down, or not in `facts.pods`.
 #    - `other_groups` are other shards with a replica down, the target aside.
 #    - Of more than 20 shards, the list keeps the 10 with the highest `others_down` and the 10 with the lowest
-#      `size - others_down`. Names break ties. The 10 to 20 entries are sorted by name.
+#      `size - others_down`, of which the smaller come first. Names break ties. The 10 to 20 entries are sorted by name.
 # 7. `totals.pods` are the counted pods. `totals.down` are the counted pods that are down, the target included.
 #    `totals.unexpected` are:
 #    - counted pods that are not up, not in flight and not out of service;

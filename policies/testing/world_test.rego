@@ -104,7 +104,7 @@ context(spec, facts, op, flight) := {
 	joining := {name | some name, step in flight; step.joins}
 	itself := {op.pod | counts_as_up(op, facts); object.get(facts.pods, [op.pod, "phase"], "Missing") != "Missing"}
 	up := {name | some name, pod in facts.pods; pod.available} | itself
-	drained := {op.pod | counts_as_up(op, facts)} | {entry.pod | some entry in object.get(spec, "waiting", []); entry.out_of_service}
+	drained := {op.pod | op.out_of_service} | {entry.pod | some entry in object.get(spec, "waiting", []); entry.out_of_service}
 }
 
 # METADATA
