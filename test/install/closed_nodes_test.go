@@ -48,7 +48,7 @@ func TestPodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.T) {
 		}
 		return said
 	}
-	words := regexp.MustCompile(`Waiting for node.no_place: all other nodes are cordoned, tainted or marked`)
+	words := regexp.MustCompile(`Reason: node.no_place: all other nodes are cordoned, tainted or marked`)
 	wait.For(t, "both are told the reason", func() bool {
 		said := evict()
 		return len(said) == 2 && !slices.ContainsFunc(said, func(s string) bool { return !words.MatchString(s) })

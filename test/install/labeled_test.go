@@ -234,7 +234,7 @@ func unreadyPodKeepsRunning(u *tenant) {
 
 func policyIsMissing(u *tenant) {
 	u.running(u.localVolumes(), deletesWhenScaled)
-	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy=gaet"), `has no effect: no bundle is called "gaet"; known: default, gate, keep, open`)
+	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy=gaet"), `has no effect: no bundle is called "gaet"; did you mean "gate"? Known: default, gate, keep, open`)
 	u.prints("describe statefulset db", "NotGuarded")
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits(`(pod db-\d v2 ready\n){3}`, "0 sets")

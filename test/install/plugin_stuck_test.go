@@ -83,7 +83,7 @@ func policyDefers(u *onCall) {
 	// Going back would restart db-2 during the backup.
 	answer = u.asksWhy("db-1", waits, "ledger.backup", "Way out +skip the rule", "risk: ")
 	require.NotContains(u, answer, "undo")
-	u.takesFirstWay(u.asksWhy("db-1"+u.editor(), waits, "ledger.backup", "Way out +if you cannot wait, switch the Policy to mode Observe"), "Observe")
+	u.takesFirstWay(u.asksWhy("db-1"+u.editor(), waits, "ledger.backup", "Way out +if you cannot wait, stop enforcing, with a new Policy in mode Observe"), "Observe")
 	u.rolloutCompletes()
 }
 
@@ -280,7 +280,7 @@ func setsDisagree(u *onCall) {
 
 func labelHasNoEffect(u *onCall) {
 	u.running()
-	u.says("kubectl assent guard db --policy legder --dry-run", failed, `no bundle is called "legder"; known: default, etcd, ledger`, "db is not labeled")
+	u.says("kubectl assent guard db --policy legder --dry-run", failed, `no bundle is called "legder"; did you mean "ledger"\? Known: default, etcd, ledger`, "db is not labeled")
 	u.kubectl("label statefulset db assent.dev/policy=legder")
 	u.says("kubectl assent status", needsPerson, "db +StatefulSet +NotGuarded", "kubectl assent why set/db")
 	u.says("kubectl assent status db", needsPerson, "db +StatefulSet +NotGuarded")

@@ -41,7 +41,7 @@ func buildCommand() *cobra.Command {
 		Short: "Build a tarball of a bundle, without its tests",
 		Long: `Build a tarball of the bundle in DIR without its tests, as opa build -b does. With --signing-key, also sign it.
 Test the bundle first with acm test DIR. FILE is replaced atomically, so it may be in the bundle directory of a running ACM.`,
-		Args: cobra.ExactArgs(1),
+		Args: wantArguments("the folder of one bundle", cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			if key.Path == "" && cmd.Flags().Changed("signing-algorithm") {
 				return errors.New("--signing-algorithm is given without a key, so nothing would be signed; add --signing-key FILE")
@@ -88,7 +88,7 @@ func verifyCommand() *cobra.Command {
 		Short: "Verify a bundle's signature",
 		Long: `Verify the signature of a bundle, which is a tarball or a folder. Every file that an ACM reads must match the signature, and no
 signed file may be missing. Otherwise the exit code is 1.`,
-		Args: cobra.ExactArgs(1),
+		Args: wantArguments("one bundle", cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if file.Path == "" {
 				return errors.New("--verification-key is empty, want a file")

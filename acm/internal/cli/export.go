@@ -47,7 +47,7 @@ func exportCommand() *cobra.Command {
 Edit policy.rego, policy_test.rego, data.json and .manifest there. "acm policy DIR" prints the Policy with those edits.
 FILE may be - for the standard input. DIR must not exist, or be empty.`,
 		Example: "  acm export policy.yaml orders && opa test orders\n  kubectl get apol orders -o yaml | acm export - orders",
-		Args:    cobra.ExactArgs(2),
+		Args:    wantArguments("a Policy's file and a folder", cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p, err := choosePolicy(args[0], cmd.InOrStdin(), name)
 			if err != nil {

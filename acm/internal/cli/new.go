@@ -55,7 +55,7 @@ unchanged.
 A hyphen in NAME becomes an underscore in the Rego package. So the bundle session-cache is the policy session_cache when the ACM
 loads it, and session-cache when acm policy ships it as a Policy.`,
 		Example: "  acm new ledger\n  acm new session-cache --dir bundles",
-		Args:    cobra.ExactArgs(1),
+		Args:    wantArguments("one name for the bundle", cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runNew(cmd.OutOrStdout(), args[0], dir)
 		},

@@ -29,7 +29,7 @@ func policyCommand() *cobra.Command {
 With --into, the rest of the Policy comes from that file, such as its name, connection and targets.
 For a folder that acm export wrote, print the Policy that it came from, with the folder's edits.`,
 		Example: "  acm policy ledger | kubectl apply -f -\n  acm policy ledger --into connection.yaml > policy.yaml",
-		Args:    cobra.ExactArgs(1),
+		Args:    wantArguments("the folder of one bundle", cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			imported, base, err := importPolicy(cmd.Context(), args[0])
 			if err != nil {

@@ -43,7 +43,7 @@ force, or if another version of the ACM left out a part of the input.
 Lines that are not decisions are skipped. The exit code is 1 if a decision cannot be read, for example because its line is truncated,
 or if it was recorded under another policy contract. All other decisions are replayed first.`,
 		Example: "  acm replay --bundle ledger decisions.jsonl\n  kubectl logs deploy/assent-acm | acm replay --bundle ledger --fail-on-difference -",
-		Args:    cobra.MinimumNArgs(1),
+		Args:    wantArguments("at least one decision log", cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, logs []string) error {
 			return runReplay(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout(), o, logs)
 		},

@@ -202,7 +202,7 @@ func TestReplaySaysWhatIsWrongWithALog(t *testing.T) {
 		"no file":        {[]string{"/nowhere"}, "acm: reading the decision log: open /nowhere: no such file"},
 		"no log":         {[]string{write(t, "log", "{}\nx\n")}, "log: none of its 2 lines is a decision; want what acm serve --decision-log writes"},
 		"another policy": {[]string{write(t, "log", other)}, "acm: no decision is of policy app, only of: redis"},
-		"no argument":    {nil, "acm: requires at least 1 arg(s)"},
+		"no argument":    {nil, "acm: want at least one decision log, as in: acm replay --bundle DIR LOG..."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out := acm(append([]string{"replay", "--bundle", dir}, c.args...)...)

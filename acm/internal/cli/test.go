@@ -29,7 +29,7 @@ never exist. A Policy needs no tests. Neither does a tarball, because acm bundle
 
 Each policy is then evaluated for all states of up to three members, and for a sample of the states of five. An approval that may
 lose data or the majority is a warning, which includes the smallest such state as a test to paste.`,
-		Args: cobra.MinimumNArgs(1),
+		Args: wantArguments("the folder of at least one bundle", cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			ctx := cmd.Context()
 			out := cmd.OutOrStdout()

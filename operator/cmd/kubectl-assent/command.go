@@ -78,7 +78,7 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 // oneSet validates that the only argument is the name of a set.
 func oneSet(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || len(validation.IsDNS1123Label(args[0])) > 0 {
-		return fmt.Errorf("want the name of one set, without its kind, as in: %s db; got %.80q", cmd.CommandPath(), args)
+		return fmt.Errorf("want the name of one set, without its kind, as in: %s%s", exampleWithSet(cmd), describeArguments(args))
 	}
 	return nil
 }
@@ -87,8 +87,28 @@ func oneSet(cmd *cobra.Command, args []string) error {
 func oneArgument(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 {
-			return fmt.Errorf("want %s, as in: %s; got %.80q", what, strings.TrimSpace(strings.Split(cmd.Example, "\n")[0]), args)
+			return fmt.Errorf("want %s, as in: %s%s", what, strings.TrimSpace(strings.Split(cmd.Example, "\n")[0]), describeArguments(args))
 		}
 		return nil
 	}
+}
+
+// exampleWithSet returns the command's first example that names the set db, with the flags that the command needs.
+func exampleWithSet(cmd *cobra.Command) string {
+	withSet := cmd.CommandPath() + " db"
+	for line := range strings.Lines(cmd.Example) {
+		example := strings.TrimSpace(line)
+		if strings.HasPrefix(example, withSet) {
+			return example
+		}
+	}
+	return withSet
+}
+
+// describeArguments returns the end of an error that quotes the arguments, or "" if there are none.
+func describeArguments(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; got %.80q", strings.Join(args, " "))
 }

@@ -67,11 +67,11 @@ func (g *guardRun) validateArgs(cmd *cobra.Command, names []string) error {
 	badName := slices.ContainsFunc(names, func(name string) bool { return len(validation.IsDNS1123Label(name)) > 0 })
 	switch {
 	case many && len(names) > 0:
-		return fmt.Errorf("-A and --all are for all applications; leave them out, or the names %.80q", names)
+		return fmt.Errorf("-A and --all are for all applications; leave them out, or the names %.80q", strings.Join(names, " "))
 	case many && (cmd.Flags().Changed("policy") || g.application != ""):
 		return errors.New("with -A and --all, each application gets the policy that scan suggests; leave --policy and --application out, or name the sets")
 	case !many && (len(names) == 0 || badName):
-		return fmt.Errorf("want the names of sets, without their kind, as in: %s db; or --all or -A for a trial of many; got %.80q", cmd.CommandPath(), names)
+		return fmt.Errorf("want the names of sets, without their kind, as in: %s db; or --all or -A for a trial of many%s", cmd.CommandPath(), describeArguments(names))
 	case g.off && (g.policy != "" || g.application != "" || g.print || g.observe):
 		return errors.New("give either --policy, as in --policy default, or --off alone")
 	case g.wait < 0:

@@ -180,7 +180,7 @@ func RevisionRemoved(r Recorder, set *v1alpha1.LiStatefulSet, rev *v1alpha1.Revi
 
 // Staged reports the new desired state of a PodIndex.
 func Staged(r Recorder, set *v1alpha1.LiStatefulSet, index *v1alpha1.PodIndex, what string) {
-	emitNormal(r, set, index, ReasonStaged, "Stage", what)
+	emitNormal(r, set, index, ReasonStaged, "Stage", "the pods should run as follows, by index: "+what)
 }
 
 // OperationCreated reports a new Operation.
@@ -210,7 +210,7 @@ func Decision(r Recorder, op *v1alpha1.Operation, pod, verdict, code, message st
 
 // Granted reports that an approval was recorded for a pod.
 func Granted(r Recorder, op *v1alpha1.Operation, pod *v1alpha1.StatefulPod, stage v1alpha1.Stage, decision string) {
-	emitNormal(r, op, pod, ReasonGranted, "Grant", fmt.Sprintf("%s: %s granted by decision %s", pod.Name, stage, decision))
+	emitNormal(r, op, pod, ReasonGranted, "Grant", fmt.Sprintf("%s: stage %s is approved (decision %s)", pod.Name, stage, decision))
 }
 
 // PolicyWarning reports all warnings of one approval in one event: the recorder would take a second event about the same objects for a repetition.
@@ -239,7 +239,7 @@ func Forced(r Recorder, op *v1alpha1.Operation, pod, by, why string) {
 
 // Acted reports that the API server accepted the act that a decision allows.
 func Acted(r Recorder, pod *v1alpha1.StatefulPod, verb, decision string) {
-	emitNormal(r, pod, nil, ReasonActed, "Act", fmt.Sprintf("%s under decision %s", verb, decision))
+	emitNormal(r, pod, nil, ReasonActed, "Act", fmt.Sprintf("the operator has carried out the approved action %q (decision %s)", verb, decision))
 }
 
 // Ended reports how one pod's part of an Operation ended.

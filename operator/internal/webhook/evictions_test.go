@@ -38,7 +38,7 @@ func TestEvictions(t *testing.T) {
 		err := fx.evict(ours, nil)
 		require.True(t, apierrors.IsTooManyRequests(err))
 		require.EqualError(t, err, `admission webhook "evictions.assent.dev" denied the request: eviction of pod db-0 is waiting for policy approval `+
-			"and can be retried. The operator is creating an Operation for it. Details: kubectl get op -n "+fx.ns)
+			"and can be retried. The operator is creating an Operation for it. Details: kubectl assent why db-0 -n "+fx.ns)
 		require.Contains(t, fx.recorded("db-0"), `"lapsed":true`, "the caller may never ask again")
 		require.True(t, apierrors.IsTooManyRequests(fx.evict(ours, nil)))
 		first := fx.recorded("db-0")

@@ -153,7 +153,7 @@ func (f freshness) collectorFault(name string, snapshot *facts.Snapshot, checkBe
 	case name == facts.Kubernetes:
 		return f.podsBehindOperator(snapshot)
 	case source.AsOf <= decision.Unix(f.changedAt):
-		return newFactsFault(decision.CodeFactsBehind, name, "facts of collector %s are from before the last step; new ones are being collected", name)
+		return newFactsFault(decision.CodeFactsBehind, name, "facts of collector %s are older than the last change; new ones are being collected", name)
 	}
 	return nil
 }

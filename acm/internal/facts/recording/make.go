@@ -39,7 +39,7 @@ func Make(
 ) (*Recording, error) {
 	m = withOnlyHTTPCollectors(m)
 	if len(m.Collectors) == 0 {
-		return nil, errors.New("it has neither the collector http nor prometheus; add one to a Policy's spec.collectors")
+		return nil, errors.New("it has neither the collector http nor prometheus, and only their answers can be recorded")
 	}
 	r := &Recording{Time: clk.Now().Unix(), Namespace: a.Namespace, Application: a.Name, Pods: map[string]Pod{}, Answers: []Answer{}}
 	names := map[string]string{}

@@ -150,11 +150,7 @@ func (m *Manager) Policy(name string) (contract.Policy, *decision.SystemError) {
 	case known:
 		return nil, &decision.SystemError{Code: decision.CodeBundleInvalid, Message: e.status.Problems.Error()}
 	}
-	have := "none"
-	if len(all) > 0 {
-		have = strings.Join(sortedKeys(all), ", ")
-	}
-	return nil, &decision.SystemError{Code: decision.CodeBundleMissing, Message: fmt.Sprintf("no bundle is called %q; known: %s", name, have)}
+	return nil, &decision.SystemError{Code: decision.CodeBundleMissing, Message: "no bundle is called " + Suggest(name, sortedKeys(all))}
 }
 
 // LastGood returns the last good version of a bundle, or nil if none was good, and the bundle's status.

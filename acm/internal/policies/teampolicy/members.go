@@ -210,11 +210,11 @@ func (c access) loginAdvice(a decision.ApplicationRef, found podCredentials, wri
 	case c.spec != nil && c.spec.SecretRef != nil:
 		return "check connection.username and connection.secretRef of Policy " + a.Policy
 	case found.from != "":
-		tried = "the password is from " + found.from
+		tried = "the password is from " + found.from + "; correct it there"
 	case !c.registry.o.PodSecrets:
 		tried = "the platform team has turned off passwords from pods"
 	}
-	return fmt.Sprintf("%s; for a login of your choice, %s connection: {username: USER, secretRef: {name: SECRET, keys: {password: KEY}}}", tried, write)
+	return fmt.Sprintf("%s; for another login, %s connection: {username: USER, secretRef: {name: SECRET, keys: {password: KEY}}}", tried, write)
 }
 
 // tokenAdvice returns advice for a shipped system whose pods have no password, such as Consul. It returns "" for any other system.

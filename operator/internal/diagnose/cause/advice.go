@@ -58,7 +58,7 @@ var (
 		endsWhen: "the team accepts the outage or adds a member; waiting does not help", ofPolicy: true, needsPerson: true, ways: []way{callOff, acceptOutage, skipChecks},
 	}
 	adviceSettling      = advice{endsWhen: "the pause after the members' last change is over, which happens by itself", ofPolicy: true, queued: true, followsFromDownPod: true}
-	adviceCatchingUp    = advice{endsWhen: "the member has caught up, which happens by itself unless it is cut off; kubectl assent why shows whether it is", ofPolicy: true, followsFromDownPod: true, ways: []way{callOff, skipLag}}
+	adviceCatchingUp    = advice{endsWhen: "the lagging member has caught up, which happens by itself unless it is cut off", ofPolicy: true, followsFromDownPod: true, ways: []way{callOff, skipLag}}
 	adviceMemberRemoved = advice{
 		endsWhen: "you have added the member again, as its bundle's page says, or the scale-in is finished", podDown: true, needsPerson: true,
 		ways: []way{finishScaleIn}, details: []way{podLog},
@@ -194,7 +194,7 @@ var healthRisks = map[string]string{
 	"leaders":   "the application may lose its quorum, and stop",
 	"shards":    "the last copy of a shard may go",
 	"primary":   "the only current copy of the data may go",
-	"caught_up": "the only current copy of the data may go",
+	"caught_up": "one current copy of the data, or none, may be left",
 	"leader":    "writes may fail until a leader is elected",
 	"budget":    "more pods may be down than the application can spare",
 	"zones":     "more pods may be down than the application can spare",

@@ -214,7 +214,7 @@ func useDefaultPolicy(s situation) Way {
 
 // switchToObserve returns the command that puts the rules into mode Observe. Unlike the end of the guard, it leaves the platform's floor in force.
 func switchToObserve(s situation) Way {
-	const does = "switch the Policy to mode Observe"
+	const switchesPolicy, createsPolicy = "switch the Policy to mode Observe", "stop enforcing, with a new Policy in mode Observe"
 	if s.isGuarded() && s.deletesPVCs() { // the switch is refused until the stand-in shows Retain
 		return endGuard(s)
 	}
@@ -222,12 +222,12 @@ func switchToObserve(s situation) Way {
 	risk := unchecked + ", until you set the Policy's mode to Enforce"
 	switch {
 	case guard.Targeted(s.Set), s.hasOwnPolicy() && s.othersUnderPolicy() == "":
-		w = s.patchPolicy(does, fmt.Sprintf(`{"mode":%q}`, v1alpha1.PolicyObserve))
+		w = s.patchPolicy(switchesPolicy, fmt.Sprintf(`{"mode":%q}`, v1alpha1.PolicyObserve))
 		risk = s.riskForAll(risk)
 	case !s.hasOwnPolicy() && isShipped(s.Set.Spec.Policy):
-		w = s.newPolicy(does, "-observe", "mode", string(v1alpha1.PolicyObserve))
+		w = s.newPolicy(createsPolicy, "-observe", "mode", string(v1alpha1.PolicyObserve))
 	default: // a Policy for this application alone
-		w = s.createAndUsePolicy(does, s.Set.ApplicationName()+"-observe", "default", "mode", string(v1alpha1.PolicyObserve))
+		w = s.createAndUsePolicy(createsPolicy, s.Set.ApplicationName()+"-observe", "default", "mode", string(v1alpha1.PolicyObserve))
 		risk = unchecked + ", until you name the policy " + s.Set.Spec.Policy + " again"
 	}
 	if !s.isGuarded() && slices.ContainsFunc(s.step.Reasons, isCapFull) {

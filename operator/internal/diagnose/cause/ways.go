@@ -165,7 +165,7 @@ func createPolicy(s situation) Way {
 	if !s.Set.Status.Unseen.ConnectionHelps || s.hasOwnPolicy() {
 		return Way{}
 	}
-	return s.newPolicy("write a Policy (set CONNECTION to its {...} first)", "-login", "connection", `"${CONNECTION:?}"`)
+	return s.newPolicy("write a Policy (first set CONNECTION to its spec.connection, such as {secretRef: {name: db-login}})", "-login", "connection", `"${CONNECTION:?}"`)
 }
 
 // newPolicy returns the commands that create a Policy which extends the sets' bundle by one field, and make the sets use it.

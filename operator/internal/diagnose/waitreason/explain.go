@@ -4,7 +4,7 @@
 //	Operation   db-1: 1 of 3 voters would be up
 //	set         db-1: quorum.majority: 1 of 3 voters would be up
 //	Node        quorum.majority: shop/db-1: 1 of 3 voters would be up
-//	eviction    Waiting for quorum.majority: 1 of 3 voters would be up, since 2026-01-05T11:59:00Z
+//	eviction    Reason: quorum.majority: 1 of 3 voters would be up.
 package waitreason
 
 import (
@@ -82,18 +82,20 @@ func ForNode(op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
 // ForEviction returns the message with which an eviction is refused. op and s are nil while the pod has no Operation.
 func ForEviction(pod *v1alpha1.StatefulPod, op *v1alpha1.Operation, s *v1alpha1.InstanceStatus) string {
 	head := fmt.Sprintf("eviction of pod %s is waiting for policy approval and can be retried. ", pod.Name)
-	command := "kubectl get op -n " + pod.Namespace
+	details := fmt.Sprintf("Details: kubectl assent why %s -n %s", pod.Name, pod.Namespace)
 	if op == nil {
-		return head + "The operator is creating an Operation for it. Details: " + command
+		return head + "The operator is creating an Operation for it. " + details
 	}
-	state := string(s.State)
-	if r := shownReason(s); len(s.Reasons) > 0 {
-		state += " for " + joinParts(r.Code, r.Message)
+	reason := ""
+	if len(s.Reasons) > 0 {
+		r := shownReason(s)
+		reason = "Reason: " + strings.TrimSuffix(joinParts(r.Code, r.Message), ".") + ". "
 	}
+	state := fmt.Sprintf("%s in Operation %s", s.State, op.Name)
 	if s.Since != nil {
-		state += ", since " + s.Since.UTC().Format(time.RFC3339)
+		state += " since " + s.Since.UTC().Format(time.RFC3339)
 	}
-	return fmt.Sprintf("%s%s. Details: %s %s", head, state, command, op.Name)
+	return head + reason + state + ". " + details
 }
 
 var notAsked = v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: "the ACM has not been asked yet"}

@@ -163,7 +163,7 @@ func planGuardEnd(in Input, why string) Plan {
 		templateLabels = in.Workload.podLabels
 	}
 	if why != "" {
-		p.NotGuarded = why + "; until then its pods are not guarded"
+		p.NotGuarded = why + "; its pods are not guarded until that is corrected"
 		p.Again = problemRetry
 	}
 	freedLabels := func(have map[string]string) map[string]string {

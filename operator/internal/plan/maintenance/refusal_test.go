@@ -82,21 +82,22 @@ func TestTheRefusalSaysWhoWaitsForWhatSinceWhenAndWhereToLook(t *testing.T) {
 		operations []v1alpha1.Operation
 		want       string
 	}{
-		"nothing yet": {nil, "The operator is creating an Operation for it. Details: kubectl get op -n shop"},
+		"nothing yet": {nil, "The operator is creating an Operation for it. Details: kubectl assent why db-0 -n shop"},
 		"a policy": {
 			[]v1alpha1.Operation{
 				operation(v1alpha1.Deployment, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Waiting}),
 				operation(v1alpha1.Disrupt, "db-1", v1alpha1.InstanceStatus{State: v1alpha1.Denied}),
 				operation(v1alpha1.Disrupt, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Waiting, Reasons: quorum}),
 			},
-			"Waiting for quorum.majority: 1 of 3 voters would be up, 2 needed, since 2026-01-05T11:59:00Z. Details: kubectl get op -n shop db-0-dis-1",
+			"Reason: quorum.majority: 1 of 3 voters would be up, 2 needed. Waiting in Operation db-0-dis-1 since 2026-01-05T11:59:00Z. " +
+				"Details: kubectl assent why db-0 -n shop",
 		},
 		"an operation in its way": {
 			[]v1alpha1.Operation{
 				operation(v1alpha1.Disrupt, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Succeeded}),
 				operation(v1alpha1.Deployment, "db-0", v1alpha1.InstanceStatus{State: v1alpha1.Verifying}),
 			},
-			"Verifying, since 2026-01-05T11:59:00Z. Details: kubectl get op -n shop db-0-dep-1",
+			"Verifying in Operation db-0-dep-1 since 2026-01-05T11:59:00Z. Details: kubectl assent why db-0 -n shop",
 		},
 	} {
 		r := asked(newScene(aNode("n1")))

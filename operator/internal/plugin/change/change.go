@@ -48,6 +48,9 @@ func (e Editor) mergePatch(ctx context.Context, o client.Object, patch object, o
 func (e Editor) Pause(ctx context.Context, set *snapshot.Set, mode v1alpha1.PauseMode) (string, error) {
 	var value any // null removes it
 	message := set.Name + " is resumed"
+	if set.Spec.Paused == "" {
+		message = set.Name + " is not paused"
+	}
 	if mode != "" {
 		var what string
 		switch mode {
@@ -80,11 +83,13 @@ func (e Editor) Restart(ctx context.Context, set *snapshot.Set, pods []string) (
 	if err := e.sourceOf(set).restartPods(ctx, pods); err != nil {
 		return "", err
 	}
+	subject := set.Name + " restarts"
 	step := v1alpha1.HeldRollouts
 	if len(pods) > 0 { // they are evicted
+		subject += " only " + strings.Join(pods, ", ") + ","
 		step = v1alpha1.HeldDrains
 	}
-	return fmt.Sprintf("%s restarts %s. To follow: %s", set.Name, describeApproval(set, step), e.watchCommand(set)), nil
+	return fmt.Sprintf("%s %s. To follow: %s", subject, describeApproval(set, step), e.watchCommand(set)), nil
 }
 
 // describeApproval returns the end of a sentence that says whether this kind of step waits for the set's policy.

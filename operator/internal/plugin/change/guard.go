@@ -114,6 +114,9 @@ func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, erro
 		return "", fmt.Errorf("a Policy selects %s, so it needs no label to be guarded; change that Policy's spec.targets: %s",
 			key.Name, e.Shell.Kubectl(key.Namespace, "edit", "policies.assent.dev"))
 	}
+	if _, hasLabel := o.GetLabels()[v1alpha1.LabelPolicy]; !hasLabel {
+		return key.Name + " is not guarded, so nothing is changed", nil
+	}
 	removeLabel := object{"metadata": object{"labels": object{v1alpha1.LabelPolicy: nil}}}
 	return key.Name + " is not guarded: Kubernetes no longer waits for a policy", e.mergePatch(ctx, o, removeLabel)
 }

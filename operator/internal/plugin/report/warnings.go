@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
@@ -39,7 +40,8 @@ func (r *Reporter) warningEvents(ctx context.Context, set *snapshot.Set, root ca
 	for i := range events.Items {
 		e := &events.Items[i]
 		isOld := lastSeen(e).Before(since.Add(-warningLead))
-		if isOld || seenReasons[e.Reason] || len(lines) >= maxWarnings || !isEventAbout(e, set, root) {
+		isOutdated := isOld || isResolvedFailedScheduling(e, set)
+		if isOutdated || seenReasons[e.Reason] || len(lines) >= maxWarnings || !isEventAbout(e, set, root) {
 			continue
 		}
 		seenReasons[e.Reason] = true
@@ -48,6 +50,12 @@ func (r *Reporter) warningEvents(ctx context.Context, set *snapshot.Set, root ca
 		}
 	}
 	return lines
+}
+
+// isResolvedFailedScheduling reports whether the event is the scheduler's, about a pod that is available by now.
+func isResolvedFailedScheduling(e *corev1.Event, set *snapshot.Set) bool {
+	isAvailable := func(s v1alpha1.StatefulPod) bool { return s.Name == e.InvolvedObject.Name && s.Status.Available }
+	return e.Reason == "FailedScheduling" && slices.ContainsFunc(set.StatefulPods, isAvailable)
 }
 
 // isEventAbout reports whether the event is about the root cause's pod, its PVCs or its workload.

@@ -82,8 +82,14 @@ func (r *Reporter) Why(ctx context.Context, subject string) (*Why, error) {
 			workload, r.Shell.Kubectl(r.Namespace, "assent", "guard", workload))
 	}
 	lacks := strings.Join(slices.Insert(r.Lacks, 0, ""), "; could not get ")
-	return nil, fmt.Errorf("%s is not a node, and not one of Assent's pods, Operations or sets in namespace %s; see: %s%s",
-		subject, r.Namespace, r.Shell.Kubectl(r.Namespace, "assent", "status"), lacks)
+	problem := fmt.Sprintf("%s is not a node, and not one of Assent's pods, Operations or sets in namespace %s", subject, r.Namespace)
+	switch {
+	case kind == "node":
+		problem = fmt.Sprintf("node %s is not found", name)
+	case kind != "":
+		problem = fmt.Sprintf("Assent has no %s %s in namespace %s", kind, name, r.Namespace)
+	}
+	return nil, fmt.Errorf("%s; see: %s%s", problem, r.Shell.Kubectl(r.Namespace, "assent", "status"), lacks)
 }
 
 // unlabeledStatefulSet returns the name of the unlabeled StatefulSet that has this name, or owns a pod of this name, or "". It only improves

@@ -52,7 +52,7 @@ func Status(s *report.Status, style Style) string {
 		p.writeLine(span{"why: ", faint}, span{text: u.Why})
 	}
 	if p.Len() == 0 {
-		p.writeLine(plainSpan("No sets here. Try -n or -A, or guard a StatefulSet: kubectl assent guard NAME --policy default"))
+		p.writeLine(plainSpan("No sets here. Try -n or -A. To find what to guard: kubectl assent scan"))
 	}
 	p.writeMissing(s.Lacks)
 	return p.String()

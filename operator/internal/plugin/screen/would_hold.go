@@ -13,7 +13,7 @@ func wouldHoldLine(w *v1alpha1.WouldHold) string {
 	case w == nil:
 		return ""
 	case w.Deferred+w.Denied == 0:
-		return "mode Observe: would have held nothing so far"
+		return "mode Observe: has recorded no step that it would have held"
 	}
 	return fmt.Sprintf("mode Observe: would have held %s (%d deferred, %d denied)", countOf(int(w.Deferred+w.Denied), "step"), w.Deferred, w.Denied)
 }

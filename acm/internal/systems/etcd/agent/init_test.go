@@ -50,7 +50,9 @@ func servePeers(t *testing.T, entries []*listedMember) string {
 				w.WriteHeader(http.StatusServiceUnavailable)
 				return
 			}
-			_ = json.NewEncoder(w).Encode(append([]listedMember{*entry}, voters...)) // Init reports a broken reply
+			if err := json.NewEncoder(w).Encode(append([]listedMember{*entry}, voters...)); err != nil {
+				t.Errorf("sending the member list: %v", err)
+			}
 		})
 		servers[i].Start()
 	}
