@@ -96,5 +96,8 @@ test_of_many_shards_both_extremes_are_shown if {
 		some i in numbers.range(1, 30)
 	}
 	groups := [m.name | some m in ask({"shards": many, "pods": {"x-1": {}, "x-2": {}}}).target.groups.shard]
-	groups == ["s01", "s02", "s03", "s04", "s06", "s07", "s08", "s10", "s11", "s12", "s15", "s16", "s19", "s20", "s23", "s24", "s27", "s28"]
+	groups == [
+		"s01", "s02", "s03", "s04", "s05", "s06", "s07", "s08", "s09", "s10",
+		"s11", "s12", "s15", "s16", "s19", "s20", "s23", "s24", "s27", "s28",
+	]
 }
