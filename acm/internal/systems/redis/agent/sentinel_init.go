@@ -61,7 +61,7 @@ type InitOptions struct {
 //
 //	they name another server       follow that server
 //	they still name this pod       give its replicas time to take over
-//	no answer, the server has run  keep its last role, but wait if it was the master and its data is gone
+//	no answer, the server has run  keep its last role, but wait if it was a master with replicas and its data is gone
 //	no answer, the server is new   wait, unless the approval says that the application begins
 func Init(ctx context.Context, o InitOptions) error {
 	s := situation{own: net.JoinHostPort(o.Host, serverPort), first: net.JoinHostPort(o.First, serverPort)}
@@ -74,9 +74,13 @@ func Init(ctx context.Context, o InitOptions) error {
 	if err != nil {
 		return err
 	}
+	s.hasData = hasData(o.Dir)
+	s.hadReplicas, err = o.hadReplicas()
+	if err != nil {
+		return err
+	}
 	for began := o.Clock.Now(); ; {
 		s.waited = o.Clock.Since(began)
-		s.hasData = hasData(o.Dir) // the user may end a wait by creating appendonlydir
 		s.askSentinels(ctx, o)
 		master, wait := s.chooseMaster()
 		if wait == "" {
@@ -95,6 +99,8 @@ type situation struct {
 	own, first string
 	// hasRun is true if the server has run before, and hasData if it has data on disk.
 	hasRun, hasData bool
+	// hadReplicas is true if another server may have a copy of its data.
+	hadReplicas bool
 	// formerMaster is the master that it followed last; empty if it was the master itself.
 	formerMaster string
 	// begins is true if no pod of the application has ever been available.
@@ -121,10 +127,10 @@ func (s *situation) chooseMaster() (address, wait string) {
 		return s.own, ""
 	case s.hasRun && s.formerMaster != "":
 		return s.formerMaster, ""
-	case s.hasRun && !s.hasData:
+	case s.hasRun && !s.hasData && s.hadReplicas:
 		// begins is no exception: the first pods keep that annotation after the application has got data.
 		return "", "it was the master and its data is gone, which replicas may still have, and no Sentinel reports a master: " +
-			"start the other pods and check --sentinels; if there is no other pod, create the empty directory appendonlydir in --dir to start without data"
+			"start the other pods and check --sentinels; if none of them has data, delete the set and its PVCs to start over"
 	case s.hasRun:
 		return s.own, ""
 	case s.begins:
@@ -162,6 +168,25 @@ func formerMaster(file string) (address string, ran bool, err error) {
 	return address, true, nil
 }
 
+// hadReplicas reports whether the server was ever one of several. Only the first pod can have been alone. Its Sentinel writes a line
+// "sentinel known-replica" to sentinel.conf for each replica that it has seen (rewriteConfigSentinelOption).
+func (o *InitOptions) hadReplicas() (bool, error) {
+	if o.Index > 0 {
+		return true, nil
+	}
+	learned, err := o.readSentinelFile()
+	return strings.Contains(learned, "sentinel known-replica "), err
+}
+
+// readSentinelFile returns the text of sentinel.conf, or "" before the first start.
+func (o *InitOptions) readSentinelFile() (string, error) {
+	text, err := os.ReadFile(filepath.Join(o.Dir, sentinelFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("reading what the Sentinel has learned: %w", err)
+	}
+	return string(text), nil
+}
+
 // hasData reports whether Redis has written an append-only file or a snapshot.
 func hasData(dir string) bool {
 	for _, name := range []string{"appendonlydir", "appendonly.aof", "dump.rdb"} {
@@ -182,14 +207,13 @@ func (o *InitOptions) writeConfigs(master, own string) error {
 	if master != own {
 		server = append(server, "replicaof "+host+" "+port)
 	}
-	file := filepath.Join(o.Dir, sentinelFile)
-	learned, err := os.ReadFile(file)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("reading what the Sentinel has learned: %w", err)
+	learned, err := o.readSentinelFile()
+	if err != nil {
+		return err
 	}
 	return errors.Join(
 		writeLines(filepath.Join(o.Dir, serverFile), server),
-		writeLines(file, o.sentinelConfig(strings.Split(strings.TrimSpace(string(learned)), "\n"), host, port)),
+		writeLines(filepath.Join(o.Dir, sentinelFile), o.sentinelConfig(strings.Split(strings.TrimSpace(learned), "\n"), host, port)),
 	)
 }
 

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
 )
 
@@ -53,8 +53,9 @@ func TestChooseMaster(t *testing.T) {
 		situation
 		master, wait string
 	}{
-		"empty master, no Sentinel":             {situation{waited: time.Hour}, "", "create the empty directory appendonlydir"},
-		"empty master in one of the first pods": {situation{begins: true}, "", "its data is gone"},
+		"empty master, no Sentinel":             {situation{hadReplicas: true, waited: time.Hour}, "", "start the other pods"},
+		"empty master that was alone":           {situation{}, own, ""},
+		"empty master in one of the first pods": {situation{hadReplicas: true, begins: true}, "", "its data is gone"},
 		// A whole cluster restarts without data: the replicas start, and their Sentinels answer.
 		"empty replica, no Sentinel":        {situation{formerMaster: other}, other, ""},
 		"empty master, replicas are listed": {situation{namedMaster: own, replicas: 2}, "", "SENTINEL RESET redis"},
@@ -74,33 +75,36 @@ func TestChooseMaster(t *testing.T) {
 	}
 }
 
-// hookedClock calls beforeWait for each timer, and then lets the timer end at once.
-type hookedClock struct {
-	*clocktesting.FakeClock
-	beforeWait func()
-}
+func TestInitWithoutData(t *testing.T) {
+	for name, c := range map[string]struct {
+		index   int
+		learned string
+		waits   bool
+	}{
+		"the only server starts":            {},
+		"a master with a replica waits":     {learned: "sentinel known-replica redis redis-1 6379\n", waits: true},
+		"a master in a later pod waits too": {index: 1, waits: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			o := InitOptions{
+				PodInfo: filepath.Join(dir, "annotations"), Host: "own", First: "redis-0", Index: c.index, Voters: 3, Dir: dir,
+				Clock: clocktesting.NewFakeClock(time.Unix(0, 0)), Log: slog.New(slog.DiscardHandler),
+			}
+			require.NoError(t, os.WriteFile(o.PodInfo, nil, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(dir, sentinelFile), []byte(c.learned), 0o600))
+			require.NoError(t, o.writeConfigs("own:6379", "own:6379"))
+			ctx, cancel := context.WithCancel(t.Context())
+			cancel() // a wait then ends with its reason
 
-func (c hookedClock) NewTimer(d time.Duration) clock.Timer {
-	c.beforeWait()
-	timer := c.FakeClock.NewTimer(d)
-	c.Step(d)
-	return timer
-}
-
-func TestInit(t *testing.T) {
-	t.Run("empty master waits until the user creates appendonlydir", func(t *testing.T) {
-		dir := t.TempDir()
-		o := InitOptions{PodInfo: filepath.Join(dir, "annotations"), Host: "redis-0", First: "redis-0", Voters: 1, Dir: dir, Log: slog.New(slog.DiscardHandler)}
-		require.NoError(t, os.WriteFile(o.PodInfo, nil, 0o600))
-		require.NoError(t, o.writeConfigs("redis-0:6379", "redis-0:6379"))
-		waits := 0
-		o.Clock = hookedClock{clocktesting.NewFakeClock(time.Unix(0, 0)), func() {
-			waits++
-			require.NoError(t, os.Mkdir(filepath.Join(dir, "appendonlydir"), 0o700))
-		}}
-		require.NoError(t, Init(t.Context(), o))
-		require.Equal(t, 1, waits)
-	})
+			err := Init(ctx, o)
+			if c.waits {
+				require.ErrorContains(t, err, "its data is gone")
+			} else {
+				require.NoError(t, err)
+			}
+		})
+	}
 }
 
 // An empty redis.conf would start a replica as master. A second name of a file shows whether it was written in place.
