@@ -285,10 +285,17 @@ func TestUnknownFieldsOfTemplatesGoThereAndBack(t *testing.T) {
 }
 
 func TestTakeOverOfTarget(t *testing.T) {
+	const standIn = "spec: {policy: kafka, acm: team, application: events, guards: {kind: StatefulSet, targetedBy: kafka}}"
+	requireRefusals(t, takeOver{policy: "default"}, withStatefulSet, map[string]func(*view){
+		"would stop every set of application events": func(v *view) {
+			v.statefulSet.Labels = nil
+			v.standIn = edit(&v1alpha1.LiStatefulSet{}, standIn)
+		},
+	})
 	for name, c := range map[string]struct{ flag, label, policy, acm, application string }{
 		"the Policy's application": {policy: "kafka", acm: "team", application: "events"},
 		"--policy names the same":  {flag: "kafka", policy: "kafka", acm: "team", application: "events"},
-		"--policy names another":   {flag: "default", policy: "default", application: "events"},
+		"another policy and label": {flag: "default", label: "orders", policy: "default", application: "orders"},
 		"the label wins":           {label: "orders", policy: "kafka", acm: "team", application: "orders"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -297,7 +304,7 @@ func TestTakeOverOfTarget(t *testing.T) {
 			if c.label != "" {
 				v.statefulSet.Labels[v1alpha1.LabelApplication] = c.label
 			}
-			v.standIn = edit(&v1alpha1.LiStatefulSet{}, "spec: {policy: kafka, acm: team, application: events, guards: {kind: StatefulSet, targetedBy: kafka}}")
+			v.standIn = edit(&v1alpha1.LiStatefulSet{}, standIn)
 			there, _ := converted(t, takeOver{policy: c.flag}, v)
 			require.Equal(t, c.policy, there.Set.Spec.Policy)
 			require.Equal(t, c.acm, there.Set.Spec.ACM)

@@ -33,7 +33,7 @@ func (t takeOver) toJournal(v *view, r *report) (*journal, error) {
 		return nil, err
 	}
 	if guard.Targeted(v.standIn) {
-		inheritFromStandIn(&v.standIn.Spec, &set.Spec, r)
+		inheritFromStandIn(&v.standIn.Spec, set, r)
 	}
 	if err := copyUnknownToSet(v, set, r); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
@@ -61,13 +61,19 @@ func (t takeOver) toJournal(v *view, r *report) (*journal, error) {
 
 // inheritFromStandIn copies the ACM and the application that a Policy gives to its targets. No Policy targets a LiStatefulSet, so the set
 // would otherwise leave its application, and no longer share a cap with the other sets.
-func inheritFromStandIn(standIn, spec *v1alpha1.LiStatefulSetSpec, r *report) {
+func inheritFromStandIn(standIn *v1alpha1.LiStatefulSetSpec, set *v1alpha1.LiStatefulSet, r *report) {
+	spec := &set.Spec
 	if spec.Policy == standIn.Policy {
 		spec.ACM = cmp.Or(spec.ACM, standIn.ACM)
 	}
-	if spec.Application == "" && standIn.Application != "" {
+	hasOtherName := standIn.Application != "" && standIn.Application != set.Name
+	if spec.Application == "" && hasOtherName {
 		spec.Application = standIn.Application
 		r.addNote("The set stays in application %s, whose sets must all name the same policy and ACM.", spec.Application)
+		if spec.Policy != standIn.Policy {
+			r.addRefusal("--policy %s would stop every set of application %s, which has the policy %s; leave the flag out, or label the StatefulSet with another %s",
+				spec.Policy, spec.Application, standIn.Policy, v1alpha1.LabelApplication)
+		}
 	}
 }
 
