@@ -29,7 +29,7 @@ defer contains r if {
 	r := {
 		"code": "galera.position_unknown",
 		"message": sprintf(
-			"no member runs, and the position of %s is not known; if its data is lost for good, annotate the pod that is to bootstrap the cluster with assent.dev/galera-bootstrap=<that pod's position>",
+			"no member runs, and the position of %s is not known; read the log of its agent first; only if its data is lost for good, annotate the pod that is to bootstrap the cluster with assent.dev/galera-bootstrap=<that pod's position>",
 			[concat(", ", untold)],
 		),
 	}
