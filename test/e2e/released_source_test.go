@@ -47,11 +47,27 @@ func (s releasedSource) goTest(t *testing.T, pkg, test string, replace map[strin
 	require.Contains(t, string(out), "--- PASS: "+test+" ")
 }
 
+// formerPrivateNames lets the released test file compile. Its other tests use private names of the suite that have changed since.
+const formerPrivateNames = `package conformance
+
+import "context"
+
+const insist = refusalAttempts
+
+var open = newSuite
+
+func (s *suite) rules() []rule { return s.allRules() }
+
+func (r rule) try(ctx context.Context, s *suite) error { return r.checkInNewApplication(ctx, s) }
+`
+
 // The released source has a test that runs the suite against its own server. Here that test gets today's suite, and
 // today's protocol for the suite to compile.
 func TestReleasedACMPassesTodaysConformanceSuite(t *testing.T) {
 	eachRelease(t, func(t *testing.T, old releasedSource) {
-		replace := map[string]string{}
+		names := filepath.Join(t.TempDir(), "names.go")
+		require.NoError(t, os.WriteFile(names, []byte(formerPrivateNames), 0o600))
+		replace := map[string]string{filepath.Join(old.dir, "acm/conformance/former_names_test.go"): names}
 		for _, dir := range []string{"acm/conformance", "proto"} {
 			for _, file := range filesButTests(t, old.dir, dir) {
 				replace[filepath.Join(old.dir, file)] = ""
