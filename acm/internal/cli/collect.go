@@ -150,23 +150,21 @@ func (o *collectOptions) podsFromKubernetes(ctx context.Context, m contract.Mani
 }
 
 // podName matches a set's name and an index, with an optional incarnation: db-0 or db-0-i2.
-var podName = regexp.MustCompile(`^([a-z0-9][-a-z0-9.]*)-([0-9]{1,6})(?:-i([0-9]{1,6}))?$`)
+var podName = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]*-[0-9]{1,6}(-i[0-9]{1,6})?$`)
 
 // podsFromFlags returns a running, ready pod for each --pod. Without --application, it sets o.application to the first pod's set.
 func (o *collectOptions) podsFromFlags(ctx context.Context, m contract.Manifest) (facts.Changes, error) {
 	pods := map[string]*facts.Pod{}
 	for _, given := range o.pods {
 		name, address, _ := strings.Cut(strings.TrimSpace(given), "=")
-		parts := podName.FindStringSubmatch(name)
-		if parts == nil || address == "" {
+		if !podName.MatchString(name) || address == "" {
 			return facts.Changes{}, fmt.Errorf("--pod is %q, want a name with an index and an address, such as db-0=127.0.0.1:2379", given)
 		}
 		if pods[name] != nil {
 			return facts.Changes{}, fmt.Errorf("--pod names %s twice; give each server a name of its own", name)
 		}
-		p := &facts.Pod{Set: parts[1], Groups: k8s.Groups(o.labels, m.Groups), Phase: "Running", Ready: true, Available: true, Annotations: map[string]string{}}
-		p.Index, _ = strconv.Atoi(parts[2])       //nolint:errcheck // digits
-		p.Incarnation, _ = strconv.Atoi(parts[3]) //nolint:errcheck // digits, or none for 0
+		p := &facts.Pod{Groups: k8s.Groups(o.labels, m.Groups), Phase: "Running", Ready: true, Available: true, Annotations: map[string]string{}}
+		p.Set, p.Index, p.Incarnation = splitPodName(name)
 		maps.Copy(p.Annotations, o.annotations)
 		if err := setPodAddress(ctx, p, address, m); err != nil {
 			return facts.Changes{}, fmt.Errorf("--pod %s: %w", given, err)

@@ -86,7 +86,7 @@ func (e Editor) Restart(ctx context.Context, set *snapshot.Set, pods []string) (
 	subject := set.Name + " restarts"
 	step := v1alpha1.HeldRollouts
 	if len(pods) > 0 { // they are evicted
-		subject += " only " + strings.Join(pods, ", ") + ","
+		subject = "the restart of " + strings.Join(pods, ", ") + " proceeds"
 		step = v1alpha1.HeldDrains
 	}
 	return fmt.Sprintf("%s %s. To follow: %s", subject, describeApproval(set, step), e.watchCommand(set)), nil

@@ -22,6 +22,8 @@ type member struct {
 
 func (m *member) hasStarted() bool { return len(m.clientURLs) > 0 }
 
+func (m *member) isLiveVoter() bool { return !m.learner && m.answers }
+
 // displayName returns the member's name for messages, or its ID if it has no name yet.
 func (m *member) displayName() string { return cmp.Or(m.name, "member "+hexID(m.id)) }
 
@@ -127,8 +129,7 @@ func otherLiveVoterURLs(id uint64, members []member) []string {
 	var urls []string
 	for i := range members {
 		m := &members[i]
-		isOtherLiveVoter := !m.learner && m.answers && m.id != id
-		if isOtherLiveVoter && m.hasStarted() {
+		if m.isLiveVoter() && m.id != id && m.hasStarted() {
 			urls = append(urls, m.clientURLs[0])
 		}
 	}
@@ -169,7 +170,7 @@ func decideTransfer(n need, members []member) step {
 	var next *member
 	for i := range members {
 		m := &members[i]
-		isOtherLiveVoter := !m.learner && m.answers && m.id != leader.id
+		isOtherLiveVoter := m.isLiveVoter() && m.id != leader.id
 		isBehind := m.applied+maxBehind < leader.applied
 		if !isOtherLiveVoter || isBehind {
 			continue
