@@ -17,3 +17,14 @@ dead if {
 #   Within ten minutes, whether the pod is ready for that or not. Preferences then give way. A leader waits for no other pod,
 #   or it would be stopped before it has handed over.
 about_to_go if input.operation.deadline <= input.now + 600
+
+# METADATA
+# title: The names of all shards that the pod has a copy of
+# description: >
+#   The input lists at most 20. Only a pod with more costs a scan of all shards, so rules that every step passes must not use this.
+shard_names := {shard.name | some shard in input.target.groups.shard} if {
+	count(input.target.groups.shard) == input.target.shards.count
+} else := {name |
+	some name, shard in data.facts.shards
+	input.operation.pod in shard.replicas
+}

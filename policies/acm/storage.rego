@@ -169,14 +169,14 @@ led_by_others if keeps_data(input.election.leader)
 led_by_others if {
 	not input.election
 	shards_listed
-	every shard in input.target.groups.shard {
-		keeps_data(data.facts.shards[shard.name].leader)
+	every shard in data.acm.pod.shard_names {
+		keeps_data(data.facts.shards[shard].leader)
 	}
 }
 
 # METADATA
 # title: Each shard of the member has another copy
-# description: Of many shards the input lists those with the fewest copies left, and counts the last copies among all.
+# description: That copy is in sync, on a member that keeps its data. An application without shards has nothing to copy.
 shards_copied if {
 	not input.options.shards
 	not input.target.shards
@@ -185,8 +185,8 @@ shards_copied if {
 shards_copied if {
 	shards_listed
 	input.target.shards.last_copy.count == 0
-	every shard in input.target.groups.shard {
-		some name in data.facts.shards[shard.name].in_sync
+	every shard in data.acm.pod.shard_names {
+		some name in data.facts.shards[shard].in_sync
 		keeps_data(name)
 	}
 }

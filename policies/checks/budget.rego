@@ -4,6 +4,9 @@
 #   Limits how many pods of a group may be down at once, with those that are going down. A pod that is already down costs nothing more.
 #
 #   For example, `"budget": {"zone": {"max_groups": 1}}` allows pods of only one zone to be down.
+#
+#   For shards, prefer a number to a percentage. Of a pod with more than 20 shards, only those with the most copies down and the fewest left
+#   are checked. That is exact for a number, and for a percentage only if all shards have equally many copies.
 package acm.checks.budget
 
 # METADATA

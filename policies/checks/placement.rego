@@ -25,10 +25,10 @@ options := {"apart": {
 #     description: how the scheduler is told to keep pods apart
 defer contains r if {
 	moves
-	shared := [sprintf("shard %s with %s", [shard.name, concat(", ", beside)]) |
-		some shard in input.target.groups.shard
+	shared := [sprintf("shard %s with %s", [shard, concat(", ", beside)]) |
+		some shard in data.acm.pod.shard_names
 		beside := [other |
-			some other in data.facts.shards[shard.name].replicas
+			some other in data.facts.shards[shard].replicas
 			not other in {input.operation.pod, input.operation.counterpart}
 			data.facts.pods[other][apart] == place
 		]
@@ -39,7 +39,7 @@ defer contains r if {
 		"code": "placement.together",
 		"message": sprintf(
 			"%s shares %s %s with other copies (%s); stop it from being scheduled there, then delete the pod so that it is recreated elsewhere",
-			[input.operation.counterpart, apart, place, concat("; ", shared)],
+			[input.operation.counterpart, apart, place, concat("; ", array.slice(shared, 0, 20))],
 		),
 	}
 }

@@ -31,6 +31,14 @@ test_a_pod_stays_while_its_successor_is_beside_another_copy if {
 	}
 }
 
+test_a_shard_that_the_input_does_not_list_counts_too if {
+	first := {sprintf("a%d", [i]): {"replicas": ["db-1", "db-2"]} | some i in numbers.range(10, 29)}
+	testing.expect(ask({"shards": first}), "approve", set())
+	testing.expect(ask(object.union(beside, {"shards": first})), "defer", {"placement.together"})
+	without_copy := object.union(first, {"a30": {"replicas": ["db-1", "db-2"]}, "orders": {"replicas": ["db-0"]}})
+	testing.expect(ask(object.union(beside, {"shards": without_copy})), "approve", set())
+}
+
 test_its_own_copies_are_no_others if {
 	own := {"shards": {"orders": {"replicas": ["db-0", "db-1", "db-1-i1"]}}, "pods": {"db-1-i1": {"node": "n-b"}}}
 	testing.expect(ask(own), "approve", set())

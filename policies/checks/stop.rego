@@ -94,8 +94,8 @@ needed if {
 
 needed if {
 	not input.options.drained
-	some shard in input.target.groups.shard
-	every pod in data.facts.shards[shard.name].replicas {
+	some shard in data.acm.pod.shard_names
+	every pod in data.facts.shards[shard].replicas {
 		not elsewhere(pod)
 	}
 }

@@ -77,6 +77,15 @@ test_so_do_the_only_copies if {
 	testing.expect(copies(["db-1", "db-2"], {"drained": {}}), "defer", {"drained.not_empty"})
 }
 
+test_so_do_the_only_copies_of_a_shard_that_the_input_does_not_list if {
+	first := {sprintf("a%d", [i]): {"replicas": ["db-2", "proxy-0"]} | some i in numbers.range(10, 29)}
+	d := ask(object.union_n([others(1), {
+		"members": {"db-0": {"voter": false}, "db-1": {"voter": false}, "db-2": {"voter": false}, "proxy-0": {}},
+		"shards": object.union(first, {"s": {"replicas": ["db-1", "db-2"]}}),
+	}]))
+	testing.expect(d, "deny", {"stop.part"})
+}
+
 # Nobody votes but the proxy, and the pods have copies of a shard.
 copies(pods, options) := ask(object.union_n([others(1), {
 	"members": {"db-0": {"voter": false}, "db-1": {"voter": false}, "db-2": {"voter": false}, "proxy-0": {}},

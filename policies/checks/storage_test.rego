@@ -124,6 +124,20 @@ test_each_shard_needs_its_copy if {
 	"guard.disk_fails" in ask([full("db-1"), {"options": {"shards": {}}}]).codes
 }
 
+# The input lists only the first of these shards, since all have equally many copies.
+many_shards(last_leader) := {"shards": object.union(
+	{sprintf("s%d", [i]): {"leader": "db-0", "replicas": ["db-0", "db-1"]} | some i in numbers.range(10, 29)},
+	{"z": {"leader": last_leader, "replicas": [last_leader, "db-1"]}},
+)}
+
+test_a_shard_that_the_input_does_not_list_needs_its_copy_too if {
+	cluster := object.union(system("in_memory"), {"election": {}})
+	every kind in [{}, cluster] {
+		goes([kind, full("db-1"), full("db-2"), many_shards("db-0")])
+		waits([kind, full("db-1"), full("db-2"), many_shards("db-2")], "guard.disk_fails")
+	}
+}
+
 test_a_member_without_listed_shards_goes_if_all_shards_are_led if {
 	goes([full("db-1"), shard(["db-0", "db-2"])])
 	waits([full("db-1"), {"shards": {"a": {"replicas": ["db-2"], "in_sync": []}}}], "guard.disk_fails")
