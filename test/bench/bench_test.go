@@ -57,9 +57,9 @@ func TestTheBenchmarksAtTinySizes(t *testing.T) {
 		require.Len(t, rows, 6)
 		require.Equal(t, 20, rows["create"].Requests[own("create", "statefulpods")])
 		require.Equal(t, 10, rows["roll"].Pods)
-		for _, job := range []string{"zone", "roll"} {
-			require.GreaterOrEqual(t, rows[job].Requests[own("delete", "pods")], max(1, rows[job].Pods), job)
-		}
+		require.GreaterOrEqual(t, rows["roll"].Requests[own("delete", "pods")], rows["roll"].Pods)
+		require.Positive(t, rows["zone"].Pods)
+		require.GreaterOrEqual(t, rows["zone"].Requests[own("create", "pods/eviction")], rows["zone"].Pods, "a drained pod is evicted")
 		require.LessOrEqual(t, rows["restart"].Requests.Own(testbed.DryRun), 1, "only the probe of the admission policy")
 		require.Positive(t, rows["restart"].Requests.Own(testbed.Lease), "the new operator's requests are counted")
 	})
