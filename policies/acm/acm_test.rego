@@ -56,6 +56,12 @@ test_a_disabled_check_does_not_count if {
 	acm.defer == set() with input as input_of(off)
 }
 
+test_a_disabled_guard_does_not_count if {
+	wide := {"options": {"guard": {"min_pods": 1}}, "members": {"db-2": {"voter": false, "healthy": false}}, "disabled": {"quorum": {}}}
+	testing.expect(ask(wide), "defer", {"guard.wide_fault"})
+	testing.expect(ask(object.union(wide, {"disabled": {"guard": {}}})), "approve", set())
+}
+
 test_another_disabled_code_changes_nothing if testing.expect(
 	ask(object.union(busy, {"disabled": {"quorum.lost": {}, "leader": {}}})),
 	"defer", {"budget.application", "quorum.majority"},
@@ -105,6 +111,12 @@ test_disabling_operations_gets_past_an_uncovered_type if testing.expect(
 
 test_notes_of_a_check_are_passed_on if {
 	testing.notes(object.union(alone, {"options": {"quorum": {"single_member": "allow"}}})) == {"quorum.single"}
+}
+
+test_only_a_preference_that_gives_way_becomes_a_note if {
+	soaking := object.union_n([base, busy, {"options": {"pace": {"soak_seconds": 86400}}}])
+	testing.notes(object.union(soaking, {"operation": {"type": "disruption", "deadline": testing.now + 600}})) == {"pace.soak"}
+	testing.notes(object.union(soaking, {"operation": {"type": "disruption", "deadline": testing.now + 601}})) == set()
 }
 
 test_a_check_that_does_not_exist_stops_everything if testing.expect(

@@ -211,7 +211,7 @@ test_a_value_fits_its_own_type_only if {
 
 test_codes_are_checks_or_reasons if {
 	errors({"stop": {"ignores": ["quorum", "leader.last"]}}) == set()
-	every wrong in ["quorum", ["Quorum"], [1], ["quorum."]] {
+	every wrong in ["quorum", ["Quorum"], [1], ["quorum."], {"check": "quorum"}] {
 		count(errors({"stop": {"ignores": wrong}})) == 1
 	}
 }

@@ -23,6 +23,10 @@ test_an_agent_comes_first if {
 	actions.hands_over with input as {"target": {"custom": {"agent": {}}}}
 }
 
+test_the_agents_of_other_pods_do_not_act_for_a_pod_without_one if {
+	"leader.transfer" in offered({}) with data.facts.index.groups.agent as {"etcd": {}}
+}
+
 test_it_can_be_turned_off if {
 	offered({"options": {"actions": {"remove_members": false}}}) == {"leader.transfer", "allocation.exclude"}
 	not actions.hands_over with input as json.remove(plain, ["options/actions"])
@@ -37,3 +41,15 @@ test_a_handover_is_given_up_with_a_warning if {
 	not actions.hands_over with input as asked(40)
 	{r.code | some r in actions.warn} == {"actions.given_up"} with input as asked(40)
 }
+
+warnings(target) := codes if {
+	said := actions.warn with input as object.union(asked(40), {"target": target})
+	codes := {r.code | some r in said}
+}
+
+test_only_a_member_that_still_leads_is_warned_of if {
+	warnings({"is_leader": false, "member": {"role": "follower"}}) == set()
+	warnings({"is_leader": false, "member": {"role": "leader"}}) == {"actions.given_up"}
+}
+
+test_the_handover_of_an_agent_is_never_given_up if warnings({"custom": {"agent": {}}}) == set()

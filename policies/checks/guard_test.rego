@@ -215,6 +215,11 @@ test_a_drain_takes_no_last_files_during_a_wide_fault if {
 	testing.expect(ask(object.union(evicted("disruption", true), runs_without_pvc)), "approve", set())
 }
 
+test_maintenance_is_a_drain_also_while_the_node_is_open if testing.expect(
+	ask(object.union_n([evicted("disruption", true), runs_without_pvc, leaves("disruption", "db-5")])),
+	"defer", {"guard.wide_fault"},
+)
+
 test_a_drain_moves_a_pod_without_a_pvc_whose_process_is_gone if {
 	crashed := {"pods": {"db-5": {"ephemeral": true, "stopped": true}}}
 	testing.expect(ask(object.union(evicted("disruption", false), crashed)), "approve", set())
@@ -286,6 +291,16 @@ test_a_ready_pod_waits_while_no_member_is_healthy if {
 	testing.expect(testing.library(within_min_ready), "defer", {"guard.wide_fault"})
 	testing.expect(testing.library(object.union(all_sick, {"pods": {"db-1": {"terminating": true}}})), "approve", set())
 }
+
+test_a_ready_pod_waits_while_neither_of_two_members_is_healthy if testing.expect(
+	testing.library(json.remove(all_sick, ["pods/db-2", "members/db-2"])),
+	"defer", {"guard.wide_fault"},
+)
+
+test_a_step_that_stops_nothing_needs_no_healthy_member if testing.expect(
+	testing.library(object.union(all_sick, {"operation": {"type": "scale-out"}, "options": {"guard": {"min_pods": 4}}})),
+	"approve", set(),
+)
 
 test_an_unready_pod_is_repaired_while_no_member_is_healthy if {
 	testing.expect(testing.library(object.union(all_sick, {"pods": {"db-1": {"ready": false}}})), "approve", set())

@@ -96,6 +96,10 @@ test_replicas_would_copy_a_restarted_primary if {
 	waits([system("in_memory"), full("db-1"), full("db-0")], "guard.disk_fails")
 }
 
+test_a_second_primary_may_have_writes_that_the_elected_one_lacks if {
+	waits([system("in_memory"), full("db-1"), member("db-1", {"role": "leader"}), {"election": {"leader": "db-0"}}], "guard.disk_fails")
+}
+
 plain_replication := {
 	"options": {"primary": {"collector": "sql"}},
 	"raw": {"sql": {"primaries": ["db-0"], "primary": "db-0", "needed": 0, "acknowledging": []}},
@@ -150,6 +154,18 @@ test_without_an_election_the_leader_of_each_shard_counts if {
 	waits([cluster], "guard.disk_fails")
 }
 
+test_with_an_election_only_its_leader_counts if {
+	waits([system("in_memory"), full("db-1"), full("db-0"), shard(["db-2", "db-1"])], "guard.disk_fails")
+}
+
+leaderless := {"shards": {"b": {"replicas": ["db-2"], "in_sync": []}}}
+
+test_a_shard_without_a_leader_holds_only_a_member_without_listed_shards if {
+	cluster := object.union(system("in_memory"), {"election": {}})
+	goes([full("db-1"), leaderless, shard(["db-0", "db-1"])])
+	waits([cluster, full("db-1"), leaderless], "guard.disk_fails")
+}
+
 stopping := {
 	"operation": {"type": "scale-in"},
 	"sets": {"db": {"replicas": 0, "max_unavailable": 1}},
@@ -181,6 +197,11 @@ test_the_last_working_pvc_is_not_given_up if {
 	testing.expect(only([release]), "approve", set())
 }
 
+test_of_two_members_the_one_with_a_working_pvc_stays if {
+	two := json.remove(spec([{"operation": {"type": "scale-in"}}, full("db-0")]), ["pods/db-2", "members/db-2"])
+	testing.expect(testing.library(two), "defer", {"guard.not_on_disk"})
+}
+
 # The third way: the process is gone
 
 test_a_process_that_is_gone_has_nothing_more_to_lose if {
@@ -196,6 +217,10 @@ test_a_member_that_answers_is_not_gone if {
 	stopped := pod("db-1", {"ephemeral": true, "stopped": true, "ready": false})
 	waits([others_lag, stopped], "guard.not_on_disk")
 	waits([at_risk, stopped, member("db-1", {"healthy": false})], "guard.not_on_disk")
+}
+
+test_a_pod_that_the_acm_has_not_seen_is_not_gone if {
+	testing.expect(testing.library(json.remove(spec([at_risk]), ["pods/db-1"])), "defer", {"guard.disk_fails"})
 }
 
 # The fourth way: the team has accepted the loss
@@ -236,6 +261,11 @@ test_an_only_pod_does_not_leave_and_is_not_alone_in_a_larger_set if {
 	ephemeral := pod("db-1", {"ephemeral": true})
 	testing.expect(only([ephemeral, {"operation": {"type": "swap", "stage": "remove"}}]), "defer", {"guard.not_on_disk"})
 	testing.expect(only([ephemeral, {"sets": {"db": {"replicas": 2, "max_unavailable": 1}}}]), "defer", {"guard.not_on_disk"})
+}
+
+test_an_only_pod_waits_for_its_replacement_to_catch_up if {
+	replacement := object.union(pod("db-1-i1", {}), member("db-1-i1", {"caught_up": false}))
+	testing.expect(only([pod("db-1", {"ephemeral": true}), replacement, {"operation": {"type": "disruption"}}]), "defer", {"guard.not_on_disk"})
 }
 
 # A policy that reads no database
@@ -280,6 +310,17 @@ test_only_the_reasons_about_data_end_with_a_handover if {
 	not clear_after_handover([at_risk, {"options": {"caught_up": {}}}])
 	not clear_after_handover([at_risk, {"options": {"operations": {"types": ["swap"]}}}])
 	not clear_after_handover([at_risk, {"options": {"operations": false}}])
+}
+
+test_no_handover_is_asked_for_a_step_that_is_denied if {
+	not clear_after_handover([system("unreplicated"), pod("db-1", {"ephemeral": true})])
+}
+
+test_a_handover_needs_the_operations_check_and_a_complete_question if {
+	w := testing.world(spec([at_risk]))
+	every path in ["options/operations", "operation/takes_down"] {
+		not acm.clear_after_handover with input as json.remove(w.input, [path]) with data.facts as w.facts
+	}
 }
 
 # A pod that its own preparation has made unready

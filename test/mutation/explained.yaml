@@ -34,6 +34,16 @@
   was: 'input.disabled != {}'
   now: ['(dropped)']
   why: 'Only saves time: nothing is switched off when nothing is disabled.'
+- file: policies/acm/acm.rego
+  rule: What has given way
+  was: 'data.acm.pod.about_to_go'
+  now: ['(dropped)']
+  why: 'Only saves time: no check gives way unless the node is about to go.'
+- file: policies/acm/acm.rego
+  rule: Nothing speaks against it
+  was: 'not guard_defers'
+  now: ['(dropped)']
+  why: 'Only saves time: the reasons of guard are among those counted below.'
 - file: policies/acm/option_types.rego
   rule: A value fits its description
   was: 'is_number(value)'
@@ -104,6 +114,11 @@
   was: 'specs[key]'
   now: ['(dropped)']
   why: An unknown key has no description that a value could fail to fit.
+- file: policies/checks/actions.rego
+  rule: The needs that the ACM would meet, with the keys that ask for it
+  was: 'input.options.actions'
+  now: ['(dropped)']
+  why: Without the check the last condition, which reads its options, is undefined too.
 - file: policies/checks/budget.rego
   rule: Not more pods down than the group may have
   was: 'over != []'
@@ -120,10 +135,15 @@
   now: ['(dropped)']
   why: 'Only saves time: there is no message for no texts.'
 - file: policies/checks/guard.rego
-  rule: A wide fault stops everything
+  rule: How many failed pods are a wide fault
   was: 'input.totals.unexpected.count > 0'
   now: ['(dropped)', 'input.totals.unexpected.count >= 0']
   why: 'Only saves time: the threshold is at least 1.'
+- file: policies/checks/guard.rego
+  rule: Ready pods wait while no member is known to be healthy
+  was: 'not input.target.member.healthy == true'
+  now: ['(dropped)']
+  why: 'Only saves time: the search for a healthy member finds this one too.'
 - file: policies/checks/leaders.rego
   rule: A majority of the shards keeps its leader
   was: 'input.operation.takes_down == true'
