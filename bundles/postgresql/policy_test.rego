@@ -91,3 +91,9 @@ test_a_slot_that_stays_is_named if {
 	not "postgresql.slot_stays" in notes("steady", [step("scale-in", "db-1"), slot])
 	not "postgresql.slot_stays" in notes("steady", [step("deployment", "db-2"), slot])
 }
+
+test_a_standby_that_is_only_stopped_still_needs_its_slot if {
+	slot := {"raw": {"postgresql": {"slots": {"db-2": "db_2"}}}}
+	stopped := {"sets": {"db": {"replicas": 0, "max_unavailable": 1}}}
+	not "postgresql.slot_stays" in notes("steady", [step("scale-in", "db-2"), slot, stopped])
+}

@@ -25,3 +25,9 @@ test_the_acm_takes_a_spare_node_out_only_with_consent if {
 	for_acm(on("steady", leaving)) == set()
 	for_acm(on("steady", leaving)) == {"member.remove"} with data.apps.redis_cluster.config.checks.actions as {"remove_members": true}
 }
+
+test_the_acm_is_not_asked_to_move_a_master_without_replicas if {
+	alone := {"shards": {"0-5460": {"replicas": [name(0)], "in_sync": [name(0)]}}}
+	options := object.union(testing.options_for("redis_cluster", {}), {"own": {"copies": 1}})
+	testing.expect(on("steady", object.union_n([deploy(0), acts, alone, {"options": options}])), "approve", set())
+}

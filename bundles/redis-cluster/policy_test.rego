@@ -271,3 +271,8 @@ test_the_reason_stays_where_no_handover_ends_it if {
 	alone := {"shards": {"0-5460": {"replicas": [name(0)], "in_sync": [name(0)]}}}
 	"guard.not_on_disk" in on("steady", object.union_n([deploy(0), without_pvcs, alone])).codes
 }
+
+test_old_claims_are_released_while_slots_move if {
+	release := {"operation": {"type": "swap", "stage": "release", "pod": "redis-cluster-4-i0", "counterpart": name(4)}}
+	testing.expect(on("slots_move", release), "approve", set())
+}

@@ -168,3 +168,69 @@ test_only_dragonflys_operator_fails_over_and_only_in_a_drain if {
 	testing.expect(on("steady", [step("deployment", "db-0"), without_pvcs, of_operator]), "deny", not_on_disk)
 	"primary.writes_pause" in notes("single", [step("disruption", "db-0"), of_operator])
 }
+
+test_a_primary_without_persistence_is_also_told_that_it_cannot_leave if {
+	testing.expect(on("volatile", [step("scale-in", "db-0")]), "deny", not_on_disk | {"primary.stays"})
+}
+
+scaled_to_zero := {"sets": {"db": {"replicas": 0, "max_unavailable": 1}}}
+
+test_a_replica_without_a_pvc_is_not_stopped_while_its_primary_is_down if {
+	testing.expect(on("primary_down", [step("scale-in", "db-2"), scaled_to_zero, {"pods": {"db-2": {"ephemeral": true}}}]), "deny", {"guard.not_on_disk"})
+}
+
+# The second pod has not been created yet, so the first one does not count as the only pod.
+first_of_two := {"sets": {"db": {"replicas": 2, "max_unavailable": 1}}, "members": {"db-0": {"persists": false}}}
+
+test_a_primary_without_replicas_goes_once_it_has_lost_its_data if {
+	crashed := {"pods": {"db-0": {"stopped": true}}}
+	testing.expect(on("single", [step("deployment", "db-0"), volatile, first_of_two]), "deny", not_on_disk)
+	testing.expect(on("single", [step("deployment", "db-0"), volatile, first_of_two, dead, crashed]), "approve", set())
+}
+
+test_an_override_of_the_bundles_own_codes_does_not_give_up_the_data if {
+	on("steady", [step("disruption", "db-0"), without_pvcs, {"disabled": {"redis_replication": {}}}]).verdict != "approve"
+}
+
+test_one_replica_is_enough_for_dragonflys_operator if {
+	replica := {
+		"pods": {pod: {"ephemeral": true} | some pod in ["db-0", "db-1"]},
+		"members": {"db-1": {"voter": false}},
+		"shards": {"data": {"replicas": ["db-0", "db-1"], "in_sync": ["db-0", "db-1"]}},
+	}
+	testing.expect(on("single", [step("disruption", "db-0"), replica, of_operator]), "approve", set())
+}
+
+test_a_replica_is_not_told_to_wait_for_a_successor if {
+	codes := on("primary_down", [step("disruption", "db-1"), without_pvcs]).codes
+	"guard.not_on_disk" in codes
+	not "redis_replication.not_on_disk" in codes
+}
+
+test_dragonflys_primary_with_a_full_disk_is_not_said_to_lack_a_pvc if {
+	testing.expect(on("steady", [step("disruption", "db-0"), of_operator, full_disk, behind]), "defer", {"caught_up.lagging", "guard.disk_fails"})
+}
+
+dragonfly_drain(spec) := world_of("steady", [step("disruption", "db-0"), without_pvcs, of_operator, spec])
+
+test_dragonflys_primary_is_not_drained_on_an_incomplete_question if {
+	every path in ["input/options/operations", "input/operation/leaves"] {
+		testing.expect(judge(json.remove(dragonfly_drain({}), [path])), "defer", {"policy.no_approval"})
+	}
+}
+
+test_dragonflys_primary_has_no_approval_while_a_check_defers if {
+	lagging := dragonfly_drain({"members": {"db-2": {"caught_up": false}}})
+	not policy.approve with input as lagging.input with data.facts as lagging.facts
+}
+
+test_dragonflys_primary_keeps_the_other_notes if {
+	overridden := {"members": {"db-2": {"caught_up": false}}, "disabled": {"caught_up": {}}}
+	notes("steady", [step("disruption", "db-0"), without_pvcs, of_operator, overridden]) == {"caught_up.lagging"}
+}
+
+# Replicas with another password count as observers that have caught up.
+test_a_locked_out_replica_is_no_successor_for_dragonflys_primary if {
+	locked_out := {"members": {pod: {"role": "observer"} | some pod in ["db-1", "db-2"]}}
+	testing.expect(judge(dragonfly_drain(locked_out)), "defer", not_on_disk)
+}

@@ -278,3 +278,8 @@ test_the_reason_stays_where_no_handover_ends_it if {
 	"guard.not_on_disk" in on(well, object.union_n([deploy("redis-0"), ephemeral, unready])).codes
 	"guard.not_on_disk" in on(data.apps.redis_test.recorded.master_gone, object.union(deploy("redis-1"), ephemeral)).codes
 }
+
+test_a_master_still_hands_over_when_the_sentinels_quorum_is_overridden if {
+	overridden := {"raw": {"redis": {"quorum": 3}}, "disabled": {"redis.quorum": {}}}
+	testing.expect(on(well, object.union_n([deploy("redis-0"), with_agent, overridden])), "defer", {"leader.transfer_first"})
+}

@@ -72,3 +72,10 @@ test_a_silent_server_may_vote_while_its_pod_is_ready if {
 	"quorum.majority" in codes(step(silent, "deployment", "vault-1", {}))
 	not "quorum.majority" in codes(step(silent, "deployment", "vault-1", {"pods": {"vault-1": {"ready": false, "available": false}}}))
 }
+
+test_a_step_that_stops_no_server_costs_no_vote if testing.expect(step(two, "scale-out", "vault-1", {}), "approve", set())
+
+test_the_majority_counts_from_the_first_entry_of_the_log if {
+	first := {"raw": {"http": {pod: {"committed": 1, "applied": 1} | some pod in ["vault-0", "vault-1"]}}}
+	testing.expect(step(two, "deployment", "vault-1", first), "defer", {"quorum.majority"})
+}
