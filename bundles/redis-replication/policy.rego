@@ -18,6 +18,7 @@ deny contains r if {
 repeats_not_on_disk(r) if {
 	r.code == "guard.not_on_disk"
 	primary_is_volatile
+	not lost
 	not input.disabled["redis_replication.not_on_disk"]
 }
 

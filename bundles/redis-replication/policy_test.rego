@@ -188,6 +188,10 @@ test_a_primary_without_replicas_goes_once_it_has_lost_its_data if {
 	testing.expect(on("single", [step("deployment", "db-0"), volatile, first_of_two, dead, crashed]), "approve", set())
 }
 
+test_a_primary_that_hangs_may_still_have_its_data if {
+	testing.expect(on("single", [step("deployment", "db-0"), volatile, first_of_two, dead]), "deny", {"guard.not_on_disk"})
+}
+
 test_an_override_of_the_bundles_own_codes_does_not_give_up_the_data if {
 	on("steady", [step("disruption", "db-0"), without_pvcs, {"disabled": {"redis_replication": {}}}]).verdict != "approve"
 }
