@@ -106,6 +106,11 @@ test_an_unhealthy_node_does_not_wait_for_itself if {
 	"elasticsearch.one_master" in on("green", object.union(deploy("es-2"), sick)).codes
 }
 
+test_a_pod_that_is_down_waits_for_no_other_node_that_may_become_master if {
+	busy := {"in_flight": {"es-2": {"type": "deployment"}}}
+	not "elasticsearch.one_master" in on("green", object.union_n([deploy("es-1"), lost("es-1"), busy])).codes
+}
+
 test_two_nodes_of_one_shard_never_go_at_once if {
 	d := on("green", object.union(deploy("es-0"), {"in_flight": {"es-1": {"type": "deployment"}}}))
 	"budget.shard" in d.codes
@@ -185,12 +190,28 @@ test_a_node_without_a_vote_may_still_become_master if {
 	testing.expect(on("voting_exclusion", object.union(deploy("es-1"), {"waiting": ["es-3"]})), "defer", {"elasticsearch.last_master"})
 }
 
+test_an_unhealthy_node_without_a_vote_is_waited_for if {
+	sick := {"members": {"es-2": {"healthy": false}}}
+	"elasticsearch.one_master" in on("voting_exclusion", object.union(deploy("es-1"), sick)).codes
+}
+
+test_an_exclusion_is_not_blamed_for_another_denial if {
+	back := {"operation": {"type": "scale-out", "pod": "es-4", "old_claims": [{"name": "data-es-4", "age_seconds": 864000}]}}
+	testing.expect(on("voting_exclusion", back), "deny", {"old_claims.outdated"})
+}
+
 test_a_voter_without_a_pod_is_waited_for if {
 	waits := {"caught_up.lagging", "elasticsearch.absent_voter"}
 	testing.expect(on("voter_gone", deploy("es-1")), "defer", waits | {"elasticsearch.one_master", "quorum.majority"})
 	testing.expect(on("voter_gone", deploy("es-3")), "defer", waits)
 	testing.expect(on("voter_gone", {"operation": {"type": "scale-out", "pod": "es-4"}}), "approve", set())
 	not "elasticsearch.absent_voter" in on("red", deploy("es-0")).codes
+}
+
+test_a_voter_without_a_pod_is_not_blamed_for_another_wait if {
+	just_elected := {"election": {"since": data.apps.elasticsearch_test.recorded.voter_gone.now}}
+	spec := object.union_n([deploy("es-3"), just_elected, {"disabled": {"caught_up": {}}}])
+	testing.expect(on("voter_gone", spec), "defer", {"leader.settling"})
 }
 
 test_the_master_goes_only_if_another_node_can_take_over if {
@@ -203,6 +224,13 @@ test_the_master_goes_only_if_another_node_can_take_over if {
 	options := testing.options_for("elasticsearch", {"application": "es", "namespace": "default", "set": "es", "type": "deployment", "stage": "remove", "pod": "es-0"})
 	outage := {"options": object.union(options, {"quorum": {"single_member": "allow"}})}
 	testing.expect(on("green", object.union_n([deploy("es-0"), nobody, outage])), "approve", set())
+}
+
+test_a_master_needs_a_successor_unless_it_is_the_only_voter if {
+	spec := object.union(deploy("es-0"), {"raw": {"elasticsearch": {"successors": []}}, "disabled": {"quorum": {}}})
+	testing.expect(on("voting_exclusion", spec), "approve", set())
+	two_voters := {"members": {"es-1": {"voter": true}}, "raw": {"elasticsearch": {"spares": ["es-2"]}}}
+	testing.expect(on("voting_exclusion", object.union(spec, two_voters)), "defer", {"elasticsearch.no_successor"})
 }
 
 test_no_node_of_two_clusters_goes if {

@@ -25,6 +25,16 @@ test_the_acm_removes_members_down_to_three if {
 	testing.expect(ask(2, object.union(members.leave("etcd-1"), consent)), "deny", {"quorum.scale_in"})
 }
 
+test_the_acm_removes_no_member_where_removal_is_switched_off if {
+	spec := object.union_n([members.leave("etcd-3"), members.switched_off("member.remove"), {"options": {"actions": consent.options.actions}}])
+	testing.expect(ask(4, spec), "approve", set())
+}
+
+test_the_acm_removes_no_member_for_a_swap if {
+	swap := {"operation": {"type": "swap", "stage": "remove", "pod": "etcd-3"}}
+	testing.expect(ask(4, object.union(swap, consent)), "approve", set())
+}
+
 test_without_consent_members_stay_registered if {
 	shipped := object.union(members.options, {"actions": data.apps.etcd.config.checks.actions})
 	testing.expect(ask(4, object.union(members.leave("etcd-3"), {"options": shipped})), "approve", set())

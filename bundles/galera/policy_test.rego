@@ -310,6 +310,15 @@ test_the_only_member_with_weight_stays if {
 	}
 }
 
+test_the_one_of_two_members_that_has_the_weight_stays if {
+	third := [sprintf("%s/db-2", [part]) | some part in ["pods", "members", "raw/galera/members"]]
+	pair := object.union(json.remove(seen("one_has_all_weight"), third), {"raw": {"galera": {
+		"members": {"db-0": {"size": 2}, "db-1": {"size": 2}},
+		"primary": ["db-0", "db-1"],
+	}}})
+	"galera.no_weight" in on(pair, deploy("db-0")).codes
+}
+
 test_a_stop_waits_neither_for_weight_nor_for_settling if {
 	every name in ["one_has_all_weight", "just_synced"] {
 		every w in testing.stops(seen(name)) { testing.expect(judge(w), "approve", set()) }

@@ -163,7 +163,22 @@ test_each_replica_set_keeps_its_majority if {
 	not "mongodb.majority" in on("steady", [deploy("db-1"), raw({"sets": {"other": {"voters": [], "candidates": []}}})]).codes
 }
 
+test_an_unhealthy_member_is_no_part_of_its_replica_sets_majority if {
+	some name, replica_set in data.apps.mongodb_test.recorded.two_sets.facts.raw.mongodb.sets
+	"db-3" in replica_set.voters
+	third := {"pods": {"db-4": {}}, "members": {"db-4": {"role": "follower"}}}
+	three := object.union(third, raw({"sets": {name: {"voters": ["db-2", "db-3", "db-4"]}}}))
+	not "mongodb.majority" in two([deploy("db-3"), three]).codes
+	"mongodb.majority" in two([deploy("db-3"), three, {"members": {"db-4": {"healthy": false}}}]).codes
+	not "mongodb.majority" in two([deploy("db-3"), {"members": {"db-3": {"healthy": false}}}]).codes
+}
+
 test_each_primary_goes_after_its_own_secondaries if {
 	"shards.leader_last" in two([deploy("db-2"), {"waiting": ["db-3"]}]).codes
 	not "shards.leader_last" in two([deploy("db-2"), {"waiting": ["db-0", "db-1"]}]).codes
+}
+
+test_the_primary_that_the_election_names_is_told_only_once_to_go_last if {
+	d := two([deploy("db-0"), {"waiting": ["db-1"]}])
+	d.codes & {"leader.last", "shards.leader_last"} == {"leader.last"}
 }

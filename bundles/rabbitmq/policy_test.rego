@@ -119,6 +119,11 @@ test_a_node_with_streams_is_given_time_to_copy_them if {
 	not "rabbitmq.stream_copying" in on("stream", object.union_n([deploy("mq-1"), back(59), mq_1_down])).codes
 }
 
+test_a_node_without_streams_waits_for_no_copy_of_them if {
+	elsewhere := json.remove(seen("stream"), ["raw/rabbitmq/streams/mq-1"])
+	testing.expect(judge(testing.world(object.union_n([elsewhere, deploy("mq-1"), back(59)]))), "approve", set())
+}
+
 mq_1_down := {"pods": {"mq-1": {"ready": false, "available": false}}}
 
 back(seconds) := {"pods": {"mq-2": {"since": data.apps.rabbitmq_test.recorded.stream.now - seconds}}}

@@ -170,6 +170,12 @@ test_weight_that_is_about_to_go_does_not_count if {
 	}
 }
 
+test_weight_counts_while_its_member_serves_whether_or_not_the_pod_is_ready if {
+	even := object.union(deploy("zk-1"), raw({"groups": {"1": {"zk-0": 1, "zk-1": 1, "zk-2": 1}}}))
+	"zookeeper.weighted_quorum" in on("steady", object.union(even, {"members": {"zk-0": {"healthy": false}}})).codes
+	not "zookeeper.weighted_quorum" in on("steady", object.union(even, {"pods": {"zk-0": {"ready": false, "available": false}}})).codes
+}
+
 test_voters_that_only_the_leader_knows_count if {
 	testing.expect(on("two_unseen", deploy("zk-1")), "defer", {"zookeeper.counted_majority"})
 	testing.expect(on("two_unseen", object.union(deploy("zk-1"), raw({"counted": {"in_step": 4}}))), "approve", set())
@@ -177,8 +183,27 @@ test_voters_that_only_the_leader_knows_count if {
 	testing.expect(on("two_unseen", object.union(deploy("zk-1"), one_has_no_vote)), "defer", {"zookeeper.counted_majority"})
 }
 
+test_the_leaders_count_holds_up_neither_a_pod_that_is_down_nor_an_observer if {
+	every spec in [{"pods": {"zk-1": {"ready": false, "available": false}}}, {"members": {"zk-1": {"role": "observer", "voter": false}}}] {
+		testing.expect(on("two_unseen", object.union(deploy("zk-1"), spec)), "approve", set())
+	}
+}
+
+test_a_member_that_has_stopped_is_not_taken_off_the_leaders_count_again if {
+	spec := object.union_n([deploy("zk-1"), raw({"counted": {"in_step": 4}}), {"in_flight": {"zk-0": {"type": "deployment"}}}])
+	"zookeeper.counted_majority" in on("two_unseen", spec).codes
+	not "zookeeper.counted_majority" in on("two_unseen", object.union(spec, {"members": {"zk-0": {"healthy": false}}})).codes
+}
+
 test_the_only_member_is_left_to_the_check if {
 	only := {"application": "zk", "policy": "zookeeper", "pods": {"zk-0": {}}, "members": testing.voters(["zk-0"], "zk-0")}
 	spec := object.union_n([only, deploy("zk-0"), raw({"counted": {"voters": 1, "in_step": 1}}), {"disabled": {"quorum": {}}}])
 	testing.expect(judge(testing.world(spec)), "approve", set())
+}
+
+test_the_only_pod_is_swapped_only_if_the_leader_counts_no_other_voter if {
+	only := {"application": "zk", "policy": "zookeeper", "pods": {"zk-0": {}}, "members": testing.voters(["zk-0"], "zk-0")}
+	swap := object.union(only, {"operation": {"type": "swap", "stage": "remove", "pod": "zk-0"}, "disabled": {"quorum": {}}})
+	testing.expect(judge(testing.world(object.union(swap, raw({"counted": {"voters": 1, "in_step": 1}})))), "approve", set())
+	testing.expect(judge(testing.world(object.union(swap, raw({"counted": {"voters": 2, "in_step": 2}})))), "defer", {"zookeeper.counted_majority"})
 }
