@@ -209,3 +209,23 @@
   was: 'input.operation.type == "scale-in"'
   now: ['(dropped)']
   why: 'Only saves time: zones are told for scale-ins only.'
+- file: bundles/redis-replication/policy.rego
+  rule: Go, since a replica takes over
+  was: 'every r in acm.deny { repeats_not_on_disk(r) }'
+  now: ['(dropped)']
+  why: The bundle passes every other denial on, and a denial wins over an approval.
+- file: bundles/mongodb/policy.rego
+  rule: The primaries of further replica sets go last too, and step down first
+  was: 'several'
+  now: ['(dropped)']
+  why: 'Only saves time: with one replica set, the collector names the same pod as leader of the shard and of the election.'
+- file: bundles/mongodb/policy.rego
+  rule: When to ask for the removal
+  was: 'input.target.is_leader == false'
+  now: ['(dropped)']
+  why: The collector gives the listed member that the election names the role of leader, which the next condition rules out.
+- file: bundles/rabbitmq/policy.rego
+  rule: Copies of streams are given time
+  was: 'streams[input.operation.pod] > 0'
+  now: ['streams[input.operation.pod] >= 0']
+  why: The collector lists only pods that have a copy of a stream.
