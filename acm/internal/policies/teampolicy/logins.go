@@ -53,6 +53,14 @@ func (p *podLogin) offeredLogin() credentials.Login {
 	return p.current
 }
 
+// forgetAcceptanceOfCurrent is for a pod that refuses its current login. That acceptance may never have been real: a member can be healthy by
+// its peers' report while its own port is closed. It would hide the earlier login that the other pods of the set have accepted.
+func (p *podLogin) forgetAcceptanceOfCurrent() {
+	if p.accepted != nil && *p.accepted == p.current {
+		p.accepted = nil
+	}
+}
+
 // offerLogins updates the login of each pod, and returns those that differ from the application's common one, by IP address.
 func (n *namespace) offerLogins(to collectorKey, pods *facts.Table[facts.Pod], common credentials.Login, current func(*facts.Pod) credentials.Login) map[string]credentials.Login {
 	currentByUID := map[string]credentials.Login{}
@@ -138,6 +146,9 @@ func (c access) Learn(a decision.ApplicationRef, collector string, shown credent
 		}
 		login := shown.At(p.IP, common)
 		why := whyNoAnswer(m)
+		if facts.RefusesLogin(why) && login == l.current {
+			l.forgetAcceptanceOfCurrent()
+		}
 		switch {
 		case login != l.offeredLogin(): // another collection has switched the login meanwhile
 			again = again || why != ""
