@@ -201,6 +201,13 @@ test_the_only_member_is_left_to_the_check if {
 	testing.expect(judge(testing.world(spec)), "approve", set())
 }
 
+test_the_only_pod_waits_for_voters_outside_kubernetes if {
+	only := {"application": "zk", "policy": "zookeeper", "pods": {"zk-0": {}}, "members": testing.voters(["zk-0"], "zk-0")}
+	one_is_down := object.union_n([only, deploy("zk-0"), raw({"counted": {"voters": 3, "in_step": 2}})])
+	"zookeeper.counted_majority" in judge(testing.world(one_is_down)).codes
+	testing.expect(judge(testing.world(object.union(one_is_down, raw({"counted": {"in_step": 3}})))), "approve", set())
+}
+
 test_the_only_pod_is_swapped_only_if_the_leader_counts_no_other_voter if {
 	only := {"application": "zk", "policy": "zookeeper", "pods": {"zk-0": {}}, "members": testing.voters(["zk-0"], "zk-0")}
 	swap := object.union(only, {"operation": {"type": "swap", "stage": "remove", "pod": "zk-0"}, "disabled": {"quorum": {}}})
