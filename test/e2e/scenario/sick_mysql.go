@@ -10,7 +10,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
+
 	"assent.dev/assent/test/e2e/record"
+	"assent.dev/assent/test/wait"
 )
 
 // groupMember is what a MySQL server says of itself and of its group.
@@ -84,7 +87,7 @@ func rejoin(ctx context.Context, m, inGroup groupMember) error {
 func beginLostGroup(ctx context.Context, members []groupMember, say func(string, ...any)) error {
 	first := members[0]
 	for i, m := range members {
-		if err := execAll(ctx, m.db, "STOP GROUP_REPLICATION"); err != nil {
+		if err := stopOnceJoinEnds(ctx, m, say); err != nil {
 			return err
 		}
 		var lacksSome bool
@@ -98,6 +101,23 @@ func beginLostGroup(ctx context.Context, members []groupMember, say func(string,
 	say("-- the group is lost, and a person begins it again")
 	err := execAll(ctx, first.db, "SET GLOBAL group_replication_bootstrap_group = ON", "START GROUP_REPLICATION")
 	return errors.Join(err, execAll(ctx, first.db, "SET GLOBAL group_replication_bootstrap_group = OFF"))
+}
+
+// commandIsRunning is ER_GROUP_REPLICATION_COMMAND_FAILURE, which STOP gets while a START runs.
+const commandIsRunning = 3663
+
+// stopOnceJoinEnds stops a member's group replication. A server that has started without a group tries to join one, and refuses to stop
+// meanwhile. It waits a minute for the group (VIEW_MODIFICATION_TIMEOUT), and then for its own attempt to end. That can take longer than
+// a test may stand still, so this reports that it waits.
+func stopOnceJoinEnds(ctx context.Context, m groupMember, say func(string, ...any)) error {
+	stop := func(ctx context.Context) error { return execAll(ctx, m.db, "STOP GROUP_REPLICATION") }
+	err := stop(ctx)
+	refusal, isRefusal := errors.AsType[*mysql.MySQLError](err)
+	if !isRefusal || refusal.Number != commandIsRunning {
+		return err
+	}
+	say("-- a person waits for a member to give up joining the lost group")
+	return wait.Within(ctx, 20*time.Second, "the member to give up joining", stop)
 }
 
 func execAll(ctx context.Context, db *sql.DB, statements ...string) error {
