@@ -65,7 +65,11 @@ func fillLeadersDisk(ctx context.Context, s *SickRun, leader string) (func(conte
 		if err := unix.Statfs(dir, &disk); err != nil {
 			return err
 		}
-		if err := resize(fmt.Sprint("nr_blocks=", disk.Blocks-disk.Bfree)); err != nil {
+		used := disk.Blocks - disk.Bfree
+		if used == 0 { // to tmpfs, a size of 0 means no limit, and a limit cannot be set again
+			return errors.New("it has not written to its disk yet")
+		}
+		if err := resize(fmt.Sprint("nr_blocks=", used)); err != nil {
 			return err
 		}
 		if s.patient.flush != nil {
