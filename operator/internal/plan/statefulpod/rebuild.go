@@ -310,10 +310,7 @@ func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 	if g == nil || g.Rebuild != r.spec.ID || r.StatefulPod.Status.Impossible == g.Decision {
 		return
 	}
-	wasCanceled := func(c *corev1.PersistentVolumeClaim) bool {
-		return c.Annotations[v1alpha1.AnnotationAbandoned] == r.cancelMark()
-	}
-	if slices.ContainsFunc(pvcs, wasCanceled) {
+	if slices.ContainsFunc(pvcs, r.hasCancelMark) {
 		return // the StatefulPod was read before the rebuild was canceled
 	}
 	isEvaluatedPod := r.Pod != nil && string(r.Pod.UID) == g.PodUID
@@ -334,6 +331,17 @@ func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 			r.plan.Impossible = fmt.Sprintf("decision %s was not acted on in time; the rebuild needs a new approval", g.Decision)
 		}
 	}
+}
+
+// abandonOldPVCsFirst replaces the planned Abandon of the Pod while a late delete could still hit one of the rebuild's old PVCs.
+// The grant is revoked as soon as the Pod has its mark.
+func abandonOldPVCsFirst(in Input, p *Plan) {
+	if in.StatefulPod.Spec.Rebuild == nil {
+		return
+	}
+	r := rebuilder{Input: in, plan: p, spec: in.StatefulPod.Spec.Rebuild, status: new(RebuildStatus(in.StatefulPod))}
+	intact, _ := r.oldPVCs()
+	r.abandonDeletes(slices.DeleteFunc(intact, r.hasCancelMark), p.Decision)
 }
 
 // abandonDeletes plans to annotate the PVCs with the mark, so that late deletes of them fail their precondition. It returns false, and

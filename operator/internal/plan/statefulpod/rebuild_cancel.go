@@ -16,6 +16,10 @@ import (
 // cancelMark returns the value of AnnotationAbandoned on an old PVC that must stay.
 func (r *rebuilder) cancelMark() string { return "canceled/" + r.spec.ID }
 
+func (r *rebuilder) hasCancelMark(pvc *corev1.PersistentVolumeClaim) bool {
+	return pvc.Annotations[v1alpha1.AnnotationAbandoned] == r.cancelMark()
+}
+
 // planRollback plans the next write of a canceled rebuild.
 func (r *rebuilder) planRollback() {
 	intact, terminating := r.oldPVCs()

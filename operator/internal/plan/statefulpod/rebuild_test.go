@@ -111,6 +111,22 @@ func TestRebuild(t *testing.T) {
 			require.NotContains(t, []Verb{DeletePVCsAndPod, DeletePod, DeletePVCs, DiscardPVCs, ClearPod}, l.advance(t).Verb)
 		})
 	}
+	for name, change := range map[string]func(*look){
+		"when the status is current": func(*look) {},
+		"before a status is stored":  func(l *look) { l.StatefulPod.Status.Rebuild.Phase = v1alpha1.RebuildPreparing },
+		"if PVs cannot be read":      func(l *look) { l.Volumes, l.VolumesRefused = nil, "no" },
+	} {
+		t.Run("a former leader's deletes are abandoned on the PVC first, "+name, func(t *testing.T) {
+			l := toRebuild().rebuildGranted()
+			l.advance(t)
+			l.session("s2")
+			change(l)
+			p := MakeDeletes(l.Input)
+			require.Equal(t, AbandonPVCDeletion, p.Verb)
+			metav1.SetMetaDataAnnotation(&l.PVCs[0].ObjectMeta, v1alpha1.AnnotationAbandoned, p.Decision)
+			require.Equal(t, Abandon, MakeDeletes(l.Input).Verb)
+		})
+	}
 	t.Run("another step's grant deletes no PVC", func(t *testing.T) {
 		require.Equal(t, DeletePod, toRebuild().granted(v1alpha1.Disrupt, "p1").advance(t).Verb)
 	})

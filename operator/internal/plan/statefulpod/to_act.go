@@ -44,11 +44,14 @@ func actOnGrant(in Input, p *Plan) {
 	}
 }
 
-// planAbandonOnly handles the grant of a rebuild: it may plan Abandon, but never DeletePod. Only planRebuild deletes that Pod.
+// planAbandonOnly handles the grant of a rebuild: it may abandon its deletes, but never plans DeletePod. Only planRebuild deletes that Pod.
 func planAbandonOnly(in Input, p *Plan) {
 	if planIfApproved(in, p, DeletePod) {
 		p.Verb = Nothing
 		p.Decision = ""
+	}
+	if p.Verb == Abandon {
+		abandonOldPVCsFirst(in, p)
 	}
 }
 
