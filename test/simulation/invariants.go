@@ -98,7 +98,7 @@ func (v *invariants) podRemoved(wr apiserver.Write) {
 	if pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded || pod.Labels[v1alpha1.LabelPlaceFor] != "" {
 		return // it runs nothing
 	}
-	if v.w.storage != nil && v.w.storage.watch.isCleared(pod) {
+	if v.w.storage != nil && v.w.storage.watch.isCleared(pod, wr.Sent) {
 		return
 	}
 	spod := v.statefulPod(pod.Name)

@@ -195,12 +195,15 @@ func TestAMemberThatDoesNotRejoinHoldsAllOthers(t *testing.T) {
 
 // The seeds of the other simulations, with all their faults but those that hit other members.
 func TestRebuildWithFaults(t *testing.T) {
-	for _, seed := range seeds(t) {
+	for _, seed := range seeds(t, 111, 146, 186) {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			t.Parallel()
 			ctx, w := t.Context(), beginRebuild(t, seed, rejoining)
 			s := rebuildScenarios[seed/4%4]
+			node := w.nodeOf("db-1")
+			sharesNode := node == w.nodeOf("db-0") || node == w.nodeOf("db-2")
 			s.begin(ctx, w)
+			lostTwoDisks := sharesNode && w.machine(node) == nil
 			w.faults = Faults{Refuse: 40, Lose: 40, Late: 300, Crash: 30, RestartACM: 2, Drop: 30, Double: 50, Slow: 300, Zombie: 4, HandOver: 4}
 			w.await("a rebuild", func() bool { return w.status("db-1").Phase != "" })
 			for range w.Rand.IntN(troubled) {
@@ -216,6 +219,11 @@ func TestRebuildWithFaults(t *testing.T) {
 				w.Step(ctx)
 			}
 			w.faults = Faults{}
+			if lostTwoDisks {
+				w.awaitReason("db-1", "rebuild.waiting")
+				w.requireUntouched(time.Minute)
+				return
+			}
 			w.requireEnd()
 		})
 	}

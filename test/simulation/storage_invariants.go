@@ -3,6 +3,7 @@ package simulation
 import (
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -20,10 +21,12 @@ type storageInvariants struct {
 	canceled map[string]bool
 	// discarded are the PVs of new PVCs that the way back has deleted. They must stay.
 	discarded []string
+	// createdAt is when the present PVC of each name was created.
+	createdAt map[string]time.Time
 }
 
 func newStorageInvariants(w *World) *storageInvariants {
-	return &storageInvariants{w: w, consented: map[types.UID]bool{}, canceled: map[string]bool{}}
+	return &storageInvariants{w: w, consented: map[types.UID]bool{}, canceled: map[string]bool{}, createdAt: map[string]time.Time{}}
 }
 
 // podOfClaim works for the templates of these worlds, whose names have no dash.
@@ -34,6 +37,9 @@ func podOfClaim(claim string) string {
 
 // before looks at a write that is about to happen.
 func (v *storageInvariants) before(wr apiserver.Write) {
+	if wr.Verb == apiserver.Create && wr.Kind == claimKind.Kind {
+		v.createdAt[wr.Key.Name] = wr.Sent
+	}
 	if wr.Verb != apiserver.Delete || wr.Before.GetDeletionTimestamp() != nil {
 		return
 	}
@@ -43,7 +49,7 @@ func (v *storageInvariants) before(wr apiserver.Write) {
 	case *corev1.PersistentVolume:
 		v.volumeDeleted(o)
 	case *corev1.Pod:
-		if ofOperator(wr) && readyPod(o) && !v.isCleared(o) {
+		if ofOperator(wr) && readyPod(o) && !v.isCleared(o, wr.Sent) {
 			v.requireOthersHaveData(wr, o.Name)
 		}
 	}
@@ -103,9 +109,11 @@ func (v *storageInvariants) volumeDeleted(volume *corev1.PersistentVolume) {
 }
 
 // isCleared reports whether a rebuild may delete the Pod without an approval: it has never run, or is in the way back.
-func (v *storageInvariants) isCleared(pod *corev1.Pod) bool {
+// A delete may arrive late, so a PVC that was created after it was sent counts as missing.
+func (v *storageInvariants) isCleared(pod *corev1.Pod, sent time.Time) bool {
 	if pod.Spec.NodeName == "" {
-		return !v.w.storage.allowsScheduling(pod)
+		wasMissing := func(c *corev1.PersistentVolumeClaim) bool { return v.createdAt[c.Name].After(sent) }
+		return !v.w.storage.allowsScheduling(pod) || slices.ContainsFunc(v.w.nodes.claims(pod), wasMissing)
 	}
 	isInTheWay := func(c *corev1.PersistentVolumeClaim) bool {
 		return c.DeletionTimestamp != nil && (!v.consented[c.UID] || !readyPod(pod))
