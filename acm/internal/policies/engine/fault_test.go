@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/test/wait"
 )
 
 func TestAnUndefinedOutputIsToldAsMissingOrPresent(t *testing.T) {
@@ -96,11 +98,16 @@ func TestAnEvaluationEndsAtItsBudgetAndWithItsCaller(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	p := ungated(t, endless, 50*time.Millisecond)
-	before := threadCPUTime()
-	o := p.Evaluate(t.Context(), question("etcd-1"), facts.NewStore(nil).Snapshot())
-	require.Equal(t, decision.CodePolicyTimeout, o.Err.Code)
+	var o decision.Outcome
+	// On a busy machine, the limit on wall-clock time may end an evaluation first.
+	wait.For(t, "an evaluation that uses up its CPU time", func() bool {
+		before := threadCPUTime()
+		o = p.Evaluate(t.Context(), question("etcd-1"), facts.NewStore(nil).Snapshot())
+		require.Equal(t, decision.CodePolicyTimeout, o.Err.Code)
+		require.Less(t, threadCPUTime()-before, 5*time.Second, "it is stopped, and not only reported")
+		return !strings.Contains(o.Err.Message, "the machine is busy")
+	})
 	require.Contains(t, o.Err.Message, "no answer within 50ms")
-	require.Less(t, threadCPUTime()-before, 5*time.Second, "it is stopped, and not only reported")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
