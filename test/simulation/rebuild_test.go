@@ -222,6 +222,7 @@ func TestRebuildWithFaults(t *testing.T) {
 			if lostTwoDisks {
 				w.awaitReason("db-1", "rebuild.waiting")
 				w.requireUntouched(time.Minute)
+				require.Equal(t, w.oldVolumes, w.volumesByClaim())
 				return
 			}
 			w.requireEnd()

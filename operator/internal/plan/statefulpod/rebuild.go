@@ -319,7 +319,7 @@ func (r *rebuilder) deleteUnderGrant(pvcs []*corev1.PersistentVolumeClaim) {
 		if planIfApproved(r.Input, r.plan, DeletePVCsAndPod) {
 			r.plan.PVCs = pvcs
 		} else if r.plan.Verb == Abandon {
-			r.abandonDeletes(pvcs, g.Decision)
+			abandonOldPVCsFirst(r.Input, r.plan)
 		}
 	case isEvaluatedPod && approvalIsUsable(r.Input): // a Pod on a dead node terminates for as long as nobody declares the node lost
 		r.plan.Verb = DeletePVCsAndPod

@@ -16,6 +16,7 @@ import (
 // cancelMark returns the value of AnnotationAbandoned on an old PVC that must stay.
 func (r *rebuilder) cancelMark() string { return "canceled/" + r.spec.ID }
 
+// hasCancelMark reports whether the rollback has marked the PVC as one that must stay.
 func (r *rebuilder) hasCancelMark(pvc *corev1.PersistentVolumeClaim) bool {
 	return pvc.Annotations[v1alpha1.AnnotationAbandoned] == r.cancelMark()
 }
