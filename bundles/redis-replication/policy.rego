@@ -15,10 +15,12 @@ deny contains r if {
 	not repeats_not_on_disk(r)
 }
 
+# The denial of guard is left out only where the rule below speaks in its place.
 repeats_not_on_disk(r) if {
 	r.code == "guard.not_on_disk"
 	primary_is_volatile
 	not lost
+	not input.disabled.redis_replication
 	not input.disabled["redis_replication.not_on_disk"]
 }
 

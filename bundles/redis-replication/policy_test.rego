@@ -193,7 +193,8 @@ test_a_primary_that_hangs_may_still_have_its_data if {
 }
 
 test_an_override_of_the_bundles_own_codes_does_not_give_up_the_data if {
-	on("steady", [step("disruption", "db-0"), without_pvcs, {"disabled": {"redis_replication": {}}}]).verdict != "approve"
+	overridden := {"disabled": {"redis_replication": {}}}
+	testing.expect(on("steady", [step("disruption", "db-0"), without_pvcs, overridden]), "deny", {"guard.not_on_disk"})
 }
 
 test_one_replica_is_enough_for_dragonflys_operator if {
