@@ -229,6 +229,11 @@ test_dragonflys_primary_has_no_approval_while_a_check_defers if {
 	not policy.approve with input as lagging.input with data.facts as lagging.facts
 }
 
+test_a_primary_that_no_operator_replaces_has_no_approval if {
+	drain := world_of("steady", [step("disruption", "db-0"), without_pvcs])
+	not policy.approve with input as drain.input with data.facts as drain.facts
+}
+
 test_dragonflys_primary_keeps_the_other_notes if {
 	overridden := {"members": {"db-2": {"caught_up": false}}, "disabled": {"caught_up": {}}}
 	notes("steady", [step("disruption", "db-0"), without_pvcs, of_operator, overridden]) == {"caught_up.lagging"}
