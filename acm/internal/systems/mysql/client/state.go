@@ -1,14 +1,12 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
 	"slices"
 
 	"assent.dev/assent/acm/internal/model/credentials"
-	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
 // States of a member (MySQL's manual, "Group Replication Server States").
@@ -102,7 +100,7 @@ func withConnection[T any](ctx context.Context, address string, secrets credenti
 // readState reads the server's state. It reads the members first, so a server that was outside the group then has no transaction beyond
 // those read.
 func readState(ctx context.Context, db *sql.DB) (*State, error) {
-	members, err := readMembers(ctx, db)
+	members, err := readUntilSettled(func() ([]Member, error) { return readMembers(ctx, db) })
 	if err != nil {
 		return nil, fmt.Errorf("asking for the members of the group: %w", err)
 	}
@@ -117,25 +115,4 @@ func readState(ctx context.Context, db *sql.DB) (*State, error) {
 		return nil, fmt.Errorf("asking for the state of Group Replication: %w", err)
 	}
 	return s, nil
-}
-
-func readMembers(ctx context.Context, db *sql.DB) ([]Member, error) {
-	rows, err := db.QueryContext(ctx, `SELECT m.member_id, m.member_state, m.member_role = 'PRIMARY', COALESCE(s.count_transactions_remote_in_applier_queue, 0)
-		FROM performance_schema.replication_group_members m LEFT JOIN performance_schema.replication_group_member_stats s USING (member_id) ORDER BY 1`)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }() // rows.Err has the error that matters
-	var members []Member
-	for rows.Next() {
-		var m Member
-		if err := rows.Scan(&m.UUID, &m.State, &m.Primary, &m.Queue); err != nil {
-			return nil, err
-		}
-		if err := bound.Names(m.UUID, m.State); err != nil {
-			return nil, err
-		}
-		members = append(members, m)
-	}
-	return members, cmp.Or(rows.Err(), bound.Members(len(members)))
 }
