@@ -19,21 +19,29 @@ type Call struct {
 	Marker, Unless string
 
 	tries atomic.Int32
-	late  sync.WaitGroup
-	third chan struct{}
-	once  sync.Once
+	// lateEnded and third are closed when the second try has ended, and when the third has reached the server.
+	lateEnded, third chan struct{}
+	once             sync.Once
+}
+
+func (c *Call) makeChannels() {
+	c.once.Do(func() {
+		c.lateEnded = make(chan struct{})
+		c.third = make(chan struct{})
+	})
 }
 
 // Struck is closed once the third try has reached the server.
 func (c *Call) Struck() chan struct{} {
-	c.once.Do(func() { c.third = make(chan struct{}) })
+	c.makeChannels()
 	return c.third
 }
 
 // Tries is how often the call was made. It waits for the late one, unless that is still held.
 func (c *Call) Tries() int {
+	c.makeChannels()
 	if c.tries.Load() >= 3 {
-		c.late.Wait()
+		<-c.lateEnded
 	}
 	return int(c.tries.Load())
 }
@@ -104,8 +112,8 @@ func (c *Call) strike(ctx context.Context, client, server net.Conn, request []by
 		return try == 1
 	}
 	if try == 2 {
-		c.late.Add(1)
-		defer c.late.Done()
+		c.makeChannels()
+		defer close(c.lateEnded)
 	}
 	_ = client.SetReadDeadline(time.Now().Add(restOfRequest)) //nolint:errcheck // the read fails then too
 	rest, _ := io.ReadAll(client)                             //nolint:errcheck // the deadline ends it
