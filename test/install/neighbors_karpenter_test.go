@@ -4,12 +4,16 @@ package install_test
 
 import (
 	"fmt"
+	"maps"
 	"os/exec"
+	"regexp"
+	"slices"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/test/controlplane"
+	"assent.dev/assent/test/wait"
 )
 
 // withKarpenter starts one Karpenter for all scenarios. Each has a NodePool of its own.
@@ -59,11 +63,26 @@ spec:
 `, consolidateAfter, image, instanceTypes))
 }
 
+var waitsForTurn = regexp.MustCompile(`disruption db-\d Waiting node.turn`)
+
+// awaitsAllWaiting waits until each pod has a disruption that waits, and returns their names. Nodes take turns: the policy defers the
+// pod of the first node, and is not asked about the others while that node keeps its turn. All pods and their nodes must still be there.
+func (m members) awaitsAllWaiting(before map[string]*corev1.Pod) []string {
+	m.Helper()
+	wait.Value(m.T, "a deferred disruption, and the others behind it", m.state, func(state string) bool {
+		deferredPods := len(deferred.FindAllString(state, -1))
+		podsBehind := len(waitsForTurn.FindAllString(state, -1))
+		return deferredPods > 0 && deferredPods+podsBehind == len(before)
+	})
+	m.requireUntouched(before)
+	return slices.Sorted(maps.Keys(before))
+}
+
 func allNodesDrift(m members) {
 	m.onlyNodePool()
 	before := m.start()
 	m.nodePool(large, "second", "Never")
-	all := m.awaitsDeferred(before, 3)
+	all := m.awaitsAllWaiting(before)
 	m.approve()
 	m.awaitsMoved(before, all...)
 	m.awaitsRemoved(before, all...)
@@ -87,7 +106,7 @@ func allNodeClaimsAreDeleted(m members) {
 	m.onlyNodePool()
 	before := m.start()
 	m.kubectl("delete nodeclaims --wait=false -l tenant=" + m.ns)
-	all := m.awaitsDeferred(before, 3)
+	all := m.awaitsAllWaiting(before)
 	m.approve()
 	m.awaitsMoved(before, all...)
 	m.awaitsRemoved(before, all...)

@@ -131,11 +131,17 @@ func (m members) awaitsDeferred(before map[string]*corev1.Pod, count int) (names
 	for _, match := range deferred.FindAllStringSubmatch(state, -1) {
 		names = append(names, match[1])
 	}
+	m.requireUntouched(before)
+	return names
+}
+
+// requireUntouched fails if one of the pods was replaced, or its node is gone.
+func (m members) requireUntouched(before map[string]*corev1.Pod) {
+	m.Helper()
 	m.requireReplaced(before)
 	for _, pod := range before {
 		require.Contains(m, m.nodes(), pod.Spec.NodeName)
 	}
-	return names
 }
 
 // approve opens the gate for the pods that there are now.
