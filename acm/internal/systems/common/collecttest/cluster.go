@@ -97,8 +97,12 @@ func (c *Cluster) Stop(indices ...int) {
 	for _, i := range indices {
 		c.Signal(i, syscall.SIGTERM)
 		c.T.Logf("waiting for %s to end", c.Pod(i))
-		wait.Receive(c.T, c.Pod(i)+" to end", c.Exited(i))
-		delete(c.commands, i)
+		select {
+		case <-c.Exited(i):
+			delete(c.commands, i)
+		case <-time.After(wait.Limit):
+			c.T.Fatalf("%s did not end within %s after SIGTERM; its log ends with: %s", c.Pod(i), wait.Limit, c.logTail(i))
+		}
 	}
 }
 
