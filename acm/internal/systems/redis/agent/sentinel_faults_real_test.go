@@ -147,8 +147,20 @@ func (f *fault) relay(command string, send func(), client io.Writer) bool {
 	return false
 }
 
+// The try that meets the fault is the last one. An earlier try is repeated, as the ACM would: with all cases at once, a server may miss
+// callTimeout before the faulty call is reached.
 func TestHandoverUnderFaults(t *testing.T) {
-	underEachFault(t, 71, func(p *pods, _ *fault) error { return p.act() })
+	underEachFault(t, 71, func(p *pods, f *fault) error {
+		var outcome error
+		wait.NoError(p.t, "a try that reaches the call", func() error {
+			outcome = p.act()
+			if f.struck.Load() {
+				return nil
+			}
+			return outcome
+		})
+		return outcome
+	})
 }
 
 // An agent repeats the handover until the master has moved, so its next try may meet the late call of the last one.
