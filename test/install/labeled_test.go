@@ -228,7 +228,7 @@ func unreadyPodKeepsRunning(u *tenant) {
 	u.kubectl("set image statefulset db main=v2")
 	u.awaits("deployment db-1 Waiting guard.not_on_disk")
 	u.requireReplaced(before)
-	u.report("db-1", `{"containerStatuses":[{"name":"main","image":"v1","imageID":"","state":{"waiting":{"reason":"CrashLoopBackOff"}}}]}`)
+	u.crashes("db-1", "CrashLoopBackOff")
 	u.awaits(`(?m)(^pod db-\d v2 ready\n){3}`, "set db 3 Stable")
 }
 

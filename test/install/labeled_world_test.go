@@ -300,6 +300,14 @@ func (u *tenant) setReady(pod string, ready corev1.ConditionStatus) {
 	u.report(pod, fmt.Sprintf(`{"conditions":[{"type":"Ready","status":%q}]}`, ready))
 }
 
+// crashes makes a pod's container wait for the reason, as its kubelet would report it. Without the field resources, kwok
+// would take the container for outdated, and start it again at once.
+func (u *tenant) crashes(pod, reason string) {
+	u.Helper()
+	u.setReady(pod, corev1.ConditionFalse)
+	u.report(pod, `{"containerStatuses":[{"name":"main","image":"v1","imageID":"","resources":{},"state":{"waiting":{"reason":"`+reason+`"}}}]}`)
+}
+
 // awaitsHold waits until the API server refuses a user the deletion of the pod.
 func (u *tenant) awaitsHold(user, pod string) {
 	u.Helper()

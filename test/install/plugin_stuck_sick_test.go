@@ -13,13 +13,6 @@ import (
 
 // In the situations of this file the change is the cure, or Assent itself is in the way.
 
-// crashes makes a pod's container wait for the reason, as its kubelet would report it.
-func (u *onCall) crashes(pod, reason string) {
-	u.Helper()
-	u.setReady(pod, corev1.ConditionFalse)
-	u.report(pod, `{"containerStatuses":[{"name":"main","image":"v1","imageID":"","resources":{},"state":{"waiting":{"reason":"`+reason+`"}}}]}`)
-}
-
 func fixWaitsBehindHighestPod(reason, cause string) func(*onCall) {
 	return func(u *onCall) {
 		u.guardedBy("default", "updateStrategy: {type: RollingUpdate}")

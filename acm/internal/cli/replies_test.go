@@ -26,6 +26,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/acm/internal/systems/common/ask"
 	bt "assent.dev/assent/acm/internal/systems/common/bound/boundtest"
 	"assent.dev/assent/test/wait"
 )
@@ -120,7 +121,9 @@ func whyUnknown(t *testing.T, name, address string, reply badReply) string {
 		pod.Annotations["assent.dev/"+other+"-port"] = port
 	}
 	ctx := memory.Allow(t.Context())
-	if !reply.rich {
+	if reply.rich {
+		ctx = ask.WithTimeout(ctx, ask.MaxTimeout) // under the race detector, reading up to the bound may take more than the usual second
+	} else {
 		require.NoError(t, memory.AllowanceOf(ctx).Spend(memory.MaxBytes-scarce))
 	}
 	if reply.want == slow {
