@@ -71,7 +71,7 @@ func (m members) addsSpareNode(pods map[string]*corev1.Pod) {
 func nodeIsUnneeded(m members) {
 	before := m.start()
 	m.addsSpareNode(before)
-	m.awaitsDeferred(before, 1)
+	m.awaitsDeferred(before)
 	m.approve()
 	// It asks again by name until it hears that the pod is gone. Only then does it remove the node.
 	m.awaitsRemoved(before, "db-1")

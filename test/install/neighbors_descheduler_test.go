@@ -54,7 +54,7 @@ func taintIsViolated(d descheduler) {
 	d.kubectl("taint node", before["db-1"].Spec.NodeName, "example.com/dedicated=other:NoSchedule")
 	evicted, refused := d.run(d.account("descheduler"), "RemovePodsViolatingNodeTaints", "")
 	require.Equal(d, []int{0, 1}, []int{evicted, refused})
-	d.awaitsDeferred(before, 1)
+	d.awaitsDeferred(before)
 	d.approve()
 	d.awaitsMoved(before, "db-1")
 }
@@ -95,7 +95,7 @@ func limitOfOneOnTaintedNodes(d descheduler) {
 	}
 	evicted, refused := d.run(d.account("descheduler"), "RemovePodsViolatingNodeTaints", "")
 	require.Equal(d, []int{0, 3}, []int{evicted, refused})
-	first := d.awaitsDeferred(before, 1)
+	first := d.awaitsDeferred(before)
 	d.approve()
 	d.awaitsMoved(before, first...)
 }

@@ -94,7 +94,7 @@ func nodeIsConsolidated(m members) {
 	// Karpenter takes 15 s to validate each replacement, and has no flag for that.
 	m.kubectl("annotate node", before["db-0"].Spec.NodeName, before["db-2"].Spec.NodeName, "karpenter.sh/do-not-disrupt=true")
 	m.nodePool(large+", "+small, "first", "0s")
-	m.awaitsDeferred(before, 1)
+	m.awaitsDeferred(before)
 	m.approve()
 	m.awaitsMoved(before, "db-1")
 	m.awaitsRemoved(before, "db-1")

@@ -123,11 +123,11 @@ func (m members) watchQuorum() {
 
 var deferred = regexp.MustCompile(`disruption (db-\d) Waiting gate.closed`)
 
-// awaitsDeferred waits until the policy defers the disruption of so many pods, and returns their names.
+// awaitsDeferred waits until the policy defers the disruption of exactly one pod, and returns its name in a list.
 // All pods and their nodes must still be there.
-func (m members) awaitsDeferred(before map[string]*corev1.Pod, count int) (names []string) {
+func (m members) awaitsDeferred(before map[string]*corev1.Pod) (names []string) {
 	m.Helper()
-	state := wait.Value(m.T, fmt.Sprint(count, " deferred disruptions"), m.state, func(s string) bool { return len(deferred.FindAllString(s, -1)) == count })
+	state := wait.Value(m.T, "one deferred disruption", m.state, func(s string) bool { return len(deferred.FindAllString(s, -1)) == 1 })
 	for _, match := range deferred.FindAllStringSubmatch(state, -1) {
 		names = append(names, match[1])
 	}
@@ -194,7 +194,7 @@ func (u *tenant) nodes() (names []string) {
 func (m members) drainsAFullCluster(before map[string]*corev1.Pod) {
 	wait.Value(m.T, "a full cluster", m.nodes, func(nodes []string) bool { return len(nodes) == 3 })
 	drained := m.drains(before["db-1"].Spec.NodeName)
-	m.awaitsDeferred(before, 1)
+	m.awaitsDeferred(before)
 	m.approve()
 	drained()
 	m.awaitsMoved(before, "db-1")

@@ -159,15 +159,15 @@ func TestRealMySQLAnswersAsRecorded(t *testing.T) {
 	ct.Tell(t, agents[0], agent.TransferLeader)
 	c.Until("another primary", pods, func(f *facts.Facts) bool { return steady(f) && ct.Leader(f) != "db-0" })
 
+	stops[0]() // the agent would let db-0 join again
 	t.Run("a member that leaves is no group of one", func(t *testing.T) {
-		stops[0]()
 		leaving := session(0)
 		stopped := make(chan error, 1)
 		go func() {
 			_, err := leaving.ExecContext(t.Context(), "STOP GROUP_REPLICATION")
 			stopped <- err
 		}()
-		for len(stopped) == 0 {
+		for len(stopped) == 0 { // while the STOP runs
 			state, err := client.Ask(t.Context(), c.Address(0)+":3306", login, "")
 			require.NoError(t, err)
 			if len(state.Members) < 3 {
@@ -179,7 +179,7 @@ func TestRealMySQLAnswersAsRecorded(t *testing.T) {
 
 	// A second bootstrap makes a second group of the same name (MySQL's manual, "Bootstrapping the Group").
 	t.Run("two groups", func(t *testing.T) {
-		session(0, "SET GLOBAL group_replication_bootstrap_group = ON", "START GROUP_REPLICATION")
+		session(0, "STOP GROUP_REPLICATION", "SET GLOBAL group_replication_bootstrap_group = ON", "START GROUP_REPLICATION")
 		f := c.Until("two groups", pods, func(f *facts.Facts) bool { return ct.Raw(f, "split") == true })
 		require.Contains(t, ct.Raw(f, "group"), "db-0")
 	})
