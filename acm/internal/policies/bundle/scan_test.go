@@ -128,27 +128,63 @@ func TestWhatLoadsSlowlyKeepsNobodyElsesEditBack(t *testing.T) {
 	wait.For(t, "the end of all loads", func() bool { return m.Loading() == "" })
 }
 
-func TestSlowLoads(t *testing.T) {
-	dir, goOn := t.TempDir(), make(chan struct{})
-	bundletest.Write(t, dir, "a", answering("a", "v0"))
-	bundletest.Write(t, dir, "b", answering("b", "v0"))
-	var stopped atomic.Int32
-	g := gate(t)
-	g.Sandbox = func(ctx context.Context, _ *bundle.Content, _ bool) (bundle.Report, bundle.Problems, error) {
-		select {
-		case <-goOn:
-		case <-ctx.Done():
-			stopped.Add(1)
-		}
-		return bundle.Report{}, nil, ctx.Err()
+// heldSandbox keeps the loads of some folders running until they are released or canceled.
+type heldSandbox struct {
+	released       map[string]chan struct{}
+	begun, stopped atomic.Int32
+}
+
+func (s *heldSandbox) run(ctx context.Context, c *bundle.Content, _ bool) (bundle.Report, bundle.Problems, error) {
+	released, isHeld := s.released[c.Name]
+	if !isHeld {
+		return bundle.Report{}, nil, nil
 	}
+	s.begun.Add(1)
+	select {
+	case <-released:
+	case <-ctx.Done():
+		s.stopped.Add(1)
+	}
+	return bundle.Report{}, nil, ctx.Err()
+}
+
+// startTwoSlowLoads returns once the loads of "first" and then "second" run, and both have exceeded their turns.
+func startTwoSlowLoads(t *testing.T, dir string) (*bundle.Manager, *heldSandbox) {
+	held := &heldSandbox{released: map[string]chan struct{}{"first": make(chan struct{}), "second": make(chan struct{})}}
+	g := gate(t)
+	g.Sandbox = held.run
 	m := bundle.NewManager(bundle.Options{Dir: dir, Clock: unscanned{}, Log: testr.New(t), Gate: g})
-	m.Slow("a", "b")
+	m.Slow("first", "second")
+	bundletest.Write(t, dir, "first", answering("first", "v0"))
 	run(t, m)
-	wait.For(t, "the second slow load to be stopped", func() bool { return stopped.Load() == 1 })
-	close(goOn)
-	comesToAnswer(t, m, "a", "own.v0")
-	comesToAnswer(t, m, "b", "own.v0")
+	wait.Receive(t, "readiness", m.Loaded())
+	// The folder appears whole, so that no load of a part of it is begun and canceled.
+	whole := bundletest.Write(t, t.TempDir(), "second", answering("second", "v0"))
+	require.NoError(t, os.Rename(whole, filepath.Join(dir, "second")))
+	wait.For(t, "both loads", func() bool { return held.begun.Load() == 2 })
+	return m, held
+}
+
+func TestSlowLoads(t *testing.T) {
+	t.Run("a load that exceeds its turn does not wait for one that never ends", func(t *testing.T) {
+		m, held := startTwoSlowLoads(t, t.TempDir())
+		close(held.released["second"])
+		comesToAnswer(t, m, "second", "own.v0")
+		require.Zero(t, held.stopped.Load())
+		require.Equal(t, "first", m.Loading())
+	})
+	t.Run("it gives way to a new load, and starts again later", func(t *testing.T) {
+		dir := t.TempDir()
+		m, held := startTwoSlowLoads(t, dir)
+		bundletest.Write(t, dir, "redis", answering("redis", "v0"))
+		comesToAnswer(t, m, "redis", "own.v0")
+		wait.For(t, "the second slow load to be stopped", func() bool { return held.stopped.Load() == 1 })
+		close(held.released["second"])
+		close(held.released["first"])
+		comesToAnswer(t, m, "first", "own.v0")
+		comesToAnswer(t, m, "second", "own.v0")
+		require.EqualValues(t, 3, held.begun.Load())
+	})
 }
 
 func TestScan(t *testing.T) {
