@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// lowNice is the nice value of a sandbox with low priority. On a busy CPU, such a thread gets about a tenth of an ordinary one's time.
+const lowNice = 10
+
 // ownBinary returns a path to the running binary, even if its file has been replaced.
 func ownBinary() string { return "/proc/self/exe" }
 
@@ -21,14 +24,26 @@ func limitProcess(more uint64, low bool) error {
 	if _, err := fmt.Sscan(string(statm), &pages); err != nil {
 		return err
 	}
-	// On Linux a priority is a thread's (setpriority(2), BUGS). Jobs run on this one, since package initialization is locked to it.
 	if low {
-		if err := syscall.Setpriority(syscall.PRIO_PROCESS, 0, 10); err != nil && !os.IsPermission(err) {
+		if err := lowerPriority(); err != nil {
 			return err
 		}
 	}
 	maxBytes := pages*uint64(os.Getpagesize()) + more
 	return syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: maxBytes, Max: maxBytes})
+}
+
+// lowerPriority gives every thread the nice value lowNice, since OPA's test runner and the garbage collector run on any thread.
+// On Linux, PRIO_PROCESS sets only one thread (setpriority(2), BUGS). PRIO_PGRP sets all, so the sandbox becomes a process group first.
+func lowerPriority() error {
+	if err := syscall.Setpgid(0, 0); err != nil {
+		return err
+	}
+	err := syscall.Setpriority(syscall.PRIO_PGRP, 0, lowNice)
+	if os.IsPermission(err) { // the priority is lower already
+		return nil
+	}
+	return err
 }
 
 func cpuTime() time.Duration {
