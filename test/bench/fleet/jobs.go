@@ -76,7 +76,11 @@ func (f *fleet) newSet(ctx context.Context) error {
 func (f *fleet) roll(ctx context.Context) error {
 	sets, image := f.sets[:max(1, len(f.sets)*f.o.Rolled/100)], testbed.Image(2)
 	pods := len(sets) * sets[0].Replicas
-	share := min(pods, max(1, f.total()*f.o.Rolled/100))
+	// Each of the many sets is rolled whole, even if that is more than the share: a paused set would keep the next job from its rest.
+	share := pods
+	if f.name == oneSet {
+		share = min(pods, max(1, f.total()*f.o.Rolled/100))
+	}
 	do := func(ctx context.Context) error {
 		if err := each(sets, func(s testbed.Set) error { return f.Update(ctx, s, image, false) }); err != nil {
 			return err
