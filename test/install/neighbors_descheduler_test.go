@@ -97,5 +97,5 @@ func limitOfOneOnTaintedNodes(d descheduler) {
 	require.Equal(d, []int{0, 3}, []int{evicted, refused})
 	first := d.awaitsDeferred(before)
 	d.approve()
-	d.awaitsMoved(before, first...)
+	d.awaitsMoved(before, first)
 }

@@ -123,16 +123,13 @@ func (m members) watchQuorum() {
 
 var deferred = regexp.MustCompile(`disruption (db-\d) Waiting gate.closed`)
 
-// awaitsDeferred waits until the policy defers the disruption of exactly one pod, and returns its name in a list.
+// awaitsDeferred waits until the policy defers the disruption of exactly one pod, and returns its name.
 // All pods and their nodes must still be there.
-func (m members) awaitsDeferred(before map[string]*corev1.Pod) (names []string) {
+func (m members) awaitsDeferred(before map[string]*corev1.Pod) string {
 	m.Helper()
 	state := wait.Value(m.T, "one deferred disruption", m.state, func(s string) bool { return len(deferred.FindAllString(s, -1)) == 1 })
-	for _, match := range deferred.FindAllStringSubmatch(state, -1) {
-		names = append(names, match[1])
-	}
 	m.requireUntouched(before)
-	return names
+	return deferred.FindStringSubmatch(state)[1]
 }
 
 // requireUntouched fails if one of the pods was replaced, or its node is gone.
