@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -81,6 +82,28 @@ func TestRetiredNodeIsNeverClearAfterTheWayBack(t *testing.T) {
 	w.storage.stuck = false
 	w.await("a clear node", func() bool { return w.answer(node) == "Clear" })
 	require.Equal(t, v1alpha1.RebuildCompleted, w.status("db-1").Phase)
+}
+
+func TestRetiredNodeIsClearOnceAllItsMembersAreRebuilt(t *testing.T) {
+	for _, neighbors := range [][]string{{"db-0"}, {"db-0", "db-2"}} {
+		t.Run(fmt.Sprint("db-1 beside ", neighbors), func(t *testing.T) {
+			t.Parallel()
+			w := beginRebuild(t, 1, rejoining)
+			for _, pod := range neighbors {
+				w.moveBeside(pod, "db-1")
+			}
+			w.consent()
+			node := w.retire("db-1")
+			members := w.podsOn(node)
+			w.await("a clear node", func() bool { return w.answer(node) == "Clear" })
+			require.Empty(t, w.podsOn(node))
+			for _, pod := range members {
+				require.Equal(t, v1alpha1.RebuildCompleted, w.status(pod).Phase, pod)
+			}
+			w.remove(t.Context(), node)
+			w.requireRebuilt(members...)
+		})
+	}
 }
 
 func TestAllNodesOfASetAreReplaced(t *testing.T) {
@@ -195,15 +218,22 @@ func TestAMemberThatDoesNotRejoinHoldsAllOthers(t *testing.T) {
 
 // The seeds of the other simulations, with all their faults but those that hit other members.
 func TestRebuildWithFaults(t *testing.T) {
-	for _, seed := range seeds(t, 111, 146, 186) {
+	for _, seed := range seeds(t, 28, 60, 111, 146, 186) {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
 			t.Parallel()
 			ctx, w := t.Context(), beginRebuild(t, seed, rejoining)
 			s := rebuildScenarios[seed/4%4]
+			if seed%32 >= 28 { // every second node that goes for good has a further member
+				w.moveBeside("db-0", "db-1")
+			}
+			if seed%64 >= 60 { // and every fourth has all three
+				w.moveBeside("db-2", "db-1")
+			}
 			node := w.nodeOf("db-1")
-			sharesNode := node == w.nodeOf("db-0") || node == w.nodeOf("db-2")
+			neighbors := slices.DeleteFunc(w.podsOn(node), func(pod string) bool { return pod == "db-1" })
 			s.begin(ctx, w)
-			lostTwoDisks := sharesNode && w.machine(node) == nil
+			lostTwoDisks := len(neighbors) > 0 && w.machine(node) == nil
+			isRetired := w.machine(node) != nil && w.closed(node)
 			w.faults = Faults{Refuse: 40, Lose: 40, Late: 300, Crash: 30, RestartACM: 2, Drop: 30, Double: 50, Slow: 300, Zombie: 4, HandOver: 4}
 			w.await("a rebuild", func() bool { return w.status("db-1").Phase != "" })
 			for range w.Rand.IntN(troubled) {
@@ -225,8 +255,23 @@ func TestRebuildWithFaults(t *testing.T) {
 				require.Equal(t, w.oldVolumes, w.volumesByClaim())
 				return
 			}
+			if isRetired {
+				w.awaitNeighbors(node, neighbors)
+			}
 			w.requireEnd()
 		})
+	}
+}
+
+// awaitNeighbors waits until the other members of db-1's retired node are rebuilt. They may stay only if the node was opened again.
+func (w *rebuildWorld) awaitNeighbors(node string, neighbors []string) {
+	w.t.Helper()
+	for _, pod := range neighbors {
+		w.settle(w.t.Context(), w.t, patience)
+		keptItsDisk := w.claim("data-"+pod).Spec.VolumeName == w.oldVolumes["data-"+pod]
+		if w.closed(node) || !keptItsDisk {
+			w.awaitNewVolumes(pod)
+		}
 	}
 }
 

@@ -118,12 +118,41 @@ func (w *rebuildWorld) consent() {
 
 func (w *rebuildWorld) nodeOf(pod string) string { return w.pod(pod).Spec.NodeName }
 
-// retire marks the pod's node as going for good. With the team's consent, that gives its PVCs up.
-func (w *rebuildWorld) retire(pod string) (node string) {
-	if w.set().Spec.Disruption != nil && w.set().Spec.Disruption.LostDisk == v1alpha1.LostDiskRebuild {
-		w.giveUpClaims(pod)
+// podsOn returns the names of the pods on a node.
+func (w *rebuildWorld) podsOn(node string) (names []string) {
+	for _, pod := range objects[*corev1.Pod](w.World, podKind) {
+		if pod.Spec.NodeName == node {
+			names = append(names, pod.Name)
+		}
 	}
+	return names
+}
+
+// moveBeside rebuilds the pod while only the other pod's node is open, so that both have their disks there.
+func (w *rebuildWorld) moveBeside(pod, other string) {
+	w.t.Helper()
+	taintOtherNodes := func(key string) {
+		for _, node := range objects[*corev1.Node](w.World, nodeKind) {
+			if node.Name != w.nodeOf(other) {
+				w.taint(w.t.Context(), node.Name, key)
+			}
+		}
+	}
+	taintOtherNodes("example.com/full")
+	w.request(pod)
+	w.requireRebuilt(pod)
+	taintOtherNodes("")
+	require.Equal(w.t, w.nodeOf(other), w.nodeOf(pod))
+}
+
+// retire marks the pod's node as going for good. With the team's consent, that gives up the PVCs of all pods there.
+func (w *rebuildWorld) retire(pod string) (node string) {
 	node = w.nodeOf(pod)
+	if w.set().Spec.Disruption != nil && w.set().Spec.Disruption.LostDisk == v1alpha1.LostDiskRebuild {
+		for _, name := range w.podsOn(node) {
+			w.giveUpClaims(name)
+		}
+	}
 	w.mark(w.t.Context(), node, "permanent")
 	return node
 }
@@ -172,14 +201,20 @@ func (w *rebuildWorld) requireUntouched(d time.Duration) {
 func (w *rebuildWorld) requireRebuilt(pods ...string) {
 	w.t.Helper()
 	for _, pod := range pods {
-		w.awaitPhase(pod, v1alpha1.RebuildCompleted)
-		for _, claim := range []string{"data-" + pod, "wal-" + pod} {
-			w.await("the end of the old PV", func() bool { return w.nodes.volume(w.oldVolumes[claim]) == nil })
-			w.oldVolumes[claim] = w.claim(claim).Spec.VolumeName
-		}
+		w.awaitNewVolumes(pod)
 	}
 	w.requireAsBefore()
 	require.Len(w.t, w.API.Objects(volumeKind), 6, "only one new PV was made for each PVC")
+}
+
+// awaitNewVolumes waits until the pod is rebuilt and its old PVs are gone. Its new PVs then take their place in oldVolumes.
+func (w *rebuildWorld) awaitNewVolumes(pod string) {
+	w.t.Helper()
+	w.awaitPhase(pod, v1alpha1.RebuildCompleted)
+	for _, claim := range []string{"data-" + pod, "wal-" + pod} {
+		w.await("the end of the old PV", func() bool { return w.nodes.volume(w.oldVolumes[claim]) == nil })
+		w.oldVolumes[claim] = w.claim(claim).Spec.VolumeName
+	}
 }
 
 // requireAsBefore waits until the set is settled. Then each PVC has the PV of oldVolumes, with the data and the policy Delete.

@@ -45,12 +45,17 @@ func (snap *snapshot) onlyCopyObstacle(i *instance) v1alpha1.Reason {
 }
 
 // anotherPodStaysUp reports whether a wanted pod is available on another node, and has no open grant. The grants of this plan count.
+// For a rebuild, another pod on the same node will do: none is stopped until the rebuilt member has caught up elsewhere.
 func (snap *snapshot) anotherPodStaysUp(i *instance) bool {
 	if len(snap.in.Idle) > 0 {
 		return true // the pods of an idle block are available
 	}
+	rebuilds := snap.advancesRebuild(i)
 	staysUp := func(s *v1alpha1.StatefulPod) bool {
-		return snap.isAvailable(s) && !statefulpod.HasOpenGrant(s) && snap.pods[s.Name].Spec.NodeName != i.old.pod.Spec.NodeName
+		if s.Name == i.spec.Pod || !snap.isAvailable(s) || statefulpod.HasOpenGrant(s) {
+			return false
+		}
+		return rebuilds || snap.pods[s.Name].Spec.NodeName != i.old.pod.Spec.NodeName
 	}
 	for key, list := range snap.byIndex {
 		if snap.desired[key].Presence == v1alpha1.Present && slices.ContainsFunc(list, staysUp) {

@@ -80,6 +80,9 @@ func (snap *snapshot) wholeNodeObstacle(i *instance) v1alpha1.Reason {
 	if i.set == nil || NodeGroupOf(i.set) == v1alpha1.NodeGroupTogether || !snap.nodeIsBeingEmptied(i) {
 		return v1alpha1.Reason{}
 	}
+	if snap.advancesRebuild(i) {
+		return v1alpha1.Reason{} // the pod does not wait for its node: it is rebuilt on another, before the next member leaves
+	}
 	size := snap.podsWaitingForNode[nodeGroup{i.set.Name, node}]
 	limit := snap.maxUnavailable(i.set.Name)
 	if size <= limit {

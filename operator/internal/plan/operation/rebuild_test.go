@@ -132,6 +132,53 @@ func TestRebuildForANode(t *testing.T) {
 	require.NotEmpty(t, w.step().Grants[0].StatefulPod.Spec.Grant.Rebuild)
 }
 
+func TestRebuildOfMembersThatShareANode(t *testing.T) {
+	// leavingTogether evicts db-0 and db-1 from n0. It returns the Operation of db-0.
+	leavingTogether := func(pods int32, change ...func(*v1alpha1.LiStatefulSetSpec)) (w *store, op string) {
+		w = onLocalDisks(t, pods, 1, change...)
+		w.pod("db-1").Spec.NodeName = "n0"
+		w.statefulPod("db-1").Status.Node = "n0"
+		op = w.evict(0)
+		second := w.operation(w.evict(1))
+		second.Spec.Target.Node = "n0"
+		w.index("db").Spec.Maintenance[1].Node = "n0"
+		return w, op
+	}
+
+	t.Run("without consent both would stay down", func(t *testing.T) {
+		w, op := leavingTogether(3, withTemplate)
+		require.Equal(t, []string{"db-0 Waiting cap.node_group"}, states(w.step(), w, op))
+	})
+
+	t.Run("without consent a copy on the same node does not count", func(t *testing.T) {
+		w, op := leavingTogether(2, withTemplate, maxUnavailable("2"))
+		require.Equal(t, []string{"db-0 Waiting pod.only_copy"}, states(w.step(), w, op))
+	})
+
+	t.Run("the last available member stays", func(t *testing.T) {
+		w, op := leavingTogether(2, withTemplate, consents, maxUnavailable("2"))
+		w.fail("db-1")
+		require.Equal(t, []string{"db-0 Waiting pod.only_copy"}, states(w.step(), w, op))
+	})
+
+	for name, pods := range map[string]int32{"two of three": 3, "all": 2} {
+		t.Run(name+" leave one after another, whatever the cap", func(t *testing.T) {
+			for _, limit := range []string{"1", "2"} {
+				w, _ := leavingTogether(pods, withTemplate, consents, maxUnavailable(limit))
+				w.step()
+				w.rebuildReaches("db-0", v1alpha1.RebuildPrepared)
+				w.rebuildReaches("db-1", v1alpha1.RebuildPrepared)
+				require.Equal(t, []string{"disruption remove db-0", "disruption remove db-1"}, requested(w.step()))
+				w.answerAll(approved)
+				w.answerAll(approvedRebuild)
+				require.Equal(t, []string{"db-0"}, granted(w.step()))
+				w.replaceVolumes("db-0")
+				require.Empty(t, granted(w.step()), "db-0 has not caught up")
+			}
+		})
+	}
+}
+
 func TestAnExpiredPrecheckIsRepeated(t *testing.T) {
 	w := onLocalDisks(t, 3, 1)
 	w.evict(0)
