@@ -48,6 +48,16 @@ func (w *World) machine(name string) *corev1.Node {
 	return nil
 }
 
+// podsOn returns the names of the pods on a node.
+func (w *World) podsOn(node string) (names []string) {
+	for _, pod := range objects[*corev1.Pod](w, podKind) {
+		if pod.Spec.NodeName == node {
+			names = append(names, pod.Name)
+		}
+	}
+	return names
+}
+
 // machineEdit changes a node as an administrator or a tool does.
 func (w *World) machineEdit(ctx context.Context, name, what string, change func(*corev1.Node)) {
 	n := w.machine(name).DeepCopy()

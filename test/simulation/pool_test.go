@@ -109,15 +109,6 @@ func (p *pool) runUntil(what string, limit time.Duration, reached func() bool) {
 	}
 }
 
-func (p *pool) podsOn(node string) (names []string) {
-	for _, pod := range objects[*corev1.Pod](p.World, podKind) {
-		if pod.Spec.NodeName == node {
-			names = append(names, pod.Name)
-		}
-	}
-	return names
-}
-
 // attend is one look of a node's owner.
 func (p *pool) attend(u *upgrade) {
 	u.next = p.Clock.Now().Add(time.Second)

@@ -223,11 +223,8 @@ func TestRebuildWithFaults(t *testing.T) {
 			t.Parallel()
 			ctx, w := t.Context(), beginRebuild(t, seed, rejoining)
 			s := rebuildScenarios[seed/4%4]
-			if seed%32 >= 28 { // every second node that goes for good has a further member
-				w.moveBeside("db-0", "db-1")
-			}
-			if seed%64 >= 60 { // and every fourth has all three
-				w.moveBeside("db-2", "db-1")
+			for _, pod := range neighborsOnRetiredNode(seed) {
+				w.moveBeside(pod, "db-1")
 			}
 			node := w.nodeOf("db-1")
 			neighbors := slices.DeleteFunc(w.podsOn(node), func(pod string) bool { return pod == "db-1" })
@@ -261,6 +258,17 @@ func TestRebuildWithFaults(t *testing.T) {
 			w.requireEnd()
 		})
 	}
+}
+
+// neighborsOnRetiredNode returns the members that the seed puts on db-1's node. Each 16 seeds are one round through rebuildScenarios.
+// In its last scenario, the node goes for good: with one further member in the second round, and with both in the fourth.
+func neighborsOnRetiredNode(seed uint64) []string {
+	scenario := seed / 4 % 4
+	round := seed / 16 % 4
+	if scenario != 3 {
+		return nil
+	}
+	return [][]string{nil, {"db-0"}, nil, {"db-0", "db-2"}}[round]
 }
 
 // awaitNeighbors waits until the other members of db-1's retired node are rebuilt. They may stay only if the node was opened again.

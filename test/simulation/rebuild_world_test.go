@@ -118,16 +118,6 @@ func (w *rebuildWorld) consent() {
 
 func (w *rebuildWorld) nodeOf(pod string) string { return w.pod(pod).Spec.NodeName }
 
-// podsOn returns the names of the pods on a node.
-func (w *rebuildWorld) podsOn(node string) (names []string) {
-	for _, pod := range objects[*corev1.Pod](w.World, podKind) {
-		if pod.Spec.NodeName == node {
-			names = append(names, pod.Name)
-		}
-	}
-	return names
-}
-
 // moveBeside rebuilds the pod while only the other pod's node is open, so that both have their disks there.
 func (w *rebuildWorld) moveBeside(pod, other string) {
 	w.t.Helper()

@@ -173,7 +173,8 @@ func TestRebuildOfMembersThatShareANode(t *testing.T) {
 				w.answerAll(approvedRebuild)
 				require.Equal(t, []string{"db-0"}, granted(w.step()))
 				w.replaceVolumes("db-0")
-				require.Empty(t, granted(w.step()), "db-0 has not caught up")
+				secondOp := w.Operations[1].Name
+				require.Equal(t, []string{"db-1 Waiting rebuild.waiting"}, states(w.step(), w, secondOp), "db-0 has not caught up")
 			}
 		})
 	}
