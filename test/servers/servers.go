@@ -1,4 +1,4 @@
-// Package servers finds the real databases, and Helm, that .ci/install gets from conda-forge and Maven Central.
+// Package servers finds the real databases, and Helm, that .ci/install gets from conda-forge, PyPI, Go modules and Maven Central.
 package servers
 
 import (
@@ -17,6 +17,12 @@ func Dir(name string) (string, error) {
 		return "", fmt.Errorf("the real %s is needed; `make servers` installs it: %w", name, cmp.Or(err, missing))
 	}
 	return dir, nil
+}
+
+// PostgresPrograms returns the folder with initdb and postgres.
+func PostgresPrograms() (string, error) {
+	dir, err := Dir("postgres")
+	return filepath.Join(dir, "bin"), err
 }
 
 // NotAsRoot goes before a command that refuses to run as root. A user namespace gives it another user ID, and leaves

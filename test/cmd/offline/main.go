@@ -4,6 +4,7 @@
 //	offline COMMAND [ARGUMENT...]
 //
 // It needs root or user namespaces. Without both it warns and runs the command as it is, except with CI=true.
+// The servers that .ci/install has linked into the cache come first on the command's PATH.
 // With ASSENT_KUBECONFIG, the caller has chosen a cluster that the command must reach, and nothing is isolated.
 package main
 
@@ -17,6 +18,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"assent.dev/assent/test/servers"
 )
 
 // inside is the name under which this program starts itself in the new network.
@@ -42,6 +45,11 @@ func main() {
 func isolate(command []string) error {
 	if len(command) == 0 {
 		return errors.New("name a command, as in: offline go test ./acm")
+	}
+	if programs, err := servers.Dir("bin"); err == nil {
+		if err := os.Setenv("PATH", programs+string(os.PathListSeparator)+os.Getenv("PATH")); err != nil {
+			return err
+		}
 	}
 	if os.Getenv("ASSENT_KUBECONFIG") != "" {
 		return become(command)

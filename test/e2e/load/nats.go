@@ -26,6 +26,9 @@ func (l Login) NATS(members []string) (Store, error) { return l.streamOf(3, memb
 // NATSWithTwoReplicas is NATS with a stream that takes no writes while one of its replicas is away.
 func (l Login) NATSWithTwoReplicas(members []string) (Store, error) { return l.streamOf(2, members) }
 
+// NATSWithOneReplica is NATS with a stream that has no spare copy.
+func (l Login) NATSWithOneReplica(members []string) (Store, error) { return l.streamOf(1, members) }
+
 func (l Login) streamOf(replicas int, members []string) (Store, error) {
 	s := &stream{rotation{members: members}, l}
 	return s, patiently(func(ctx context.Context) error {

@@ -28,7 +28,9 @@ func prometheusPair() Application {
 	return Application{Name: "prometheus", Port: 9090, Member: record.Prometheus, Store: load.Prometheus, Elects: true, AnyLeads: true}
 }
 
-func (*here) nats() [][2]string { return [][2]string{{"[nats-server]", "[/usr/sbin/nats-server]"}} }
+func (h *here) nats() [][2]string {
+	return [][2]string{{"[nats-server]", "[" + filepath.Join(h.server("nats"), "bin", "nats-server") + "]"}}
+}
 
 func (h *here) consul() [][2]string {
 	return [][2]string{{"[consul, agent]", "[" + filepath.Join(h.server("consul"), "bin", "consul") + ", agent]"}}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 
 	"assent.dev/assent/test/e2e/load"
@@ -81,12 +80,9 @@ func (h *here) server(name string) string {
 }
 
 func (h *here) postgresPrograms() string {
-	all, err := filepath.Glob("/usr/lib/postgresql/*/bin")
-	if len(all) == 0 {
-		h.missing = errors.Join(errors.New("PostgreSQL is needed; `make servers` installs it"), err)
-		return ""
-	}
-	return all[0]
+	dir, err := servers.PostgresPrograms()
+	h.missing = errors.Join(h.missing, err)
+	return dir
 }
 
 // notAsRoot are the words of a command that refuses to run as root.

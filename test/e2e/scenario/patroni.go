@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -41,11 +40,11 @@ func patroniManifest(root, network string) (*v1alpha1.LiStatefulSet, error) {
 var patroniGracePeriod = [2]string{"terminationGracePeriodSeconds: 120", "terminationGracePeriodSeconds: 45"}
 
 func patroniConfig(root, _ string) ([]client.Object, error) {
-	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
-	if len(programs) == 0 {
-		return nil, errors.Join(errors.New("PostgreSQL is needed; `make servers` installs it"), err)
+	programs, err := servers.PostgresPrograms()
+	if err != nil {
+		return nil, err
 	}
-	return others(root, "postgres", [2]string{"/usr/lib/postgresql/15/bin", programs[0]}, [2]string{"loop_wait: 5", "loop_wait: 2"},
+	return others(root, "postgres", [2]string{"/usr/lib/postgresql/15/bin", programs}, [2]string{"loop_wait: 5", "loop_wait: 2"},
 		[2]string{`unix_socket_directories: ""`, `unix_socket_directories: ""` + "\n        shared_buffers: 16MB"})
 }
 
