@@ -49,6 +49,7 @@ func (told) Parameters(context.Context, *decision.Question, *facts.Snapshot) (an
 type steady struct{ *facts.Store }
 
 func (steady) Configure(contract.Manifest) {}
+func (steady) KeepFresh(time.Time)         {}
 func (steady) Refresh()                    {}
 
 type unlogged struct{}

@@ -216,7 +216,7 @@ func (a *ACM) Decided(e Entry) {
 	}
 }
 
-// Snapshot returns the newest facts. With the next four methods, it makes an application a contract.Facts.
+// Snapshot returns the newest facts. With the next five methods, it makes an application a contract.Facts.
 func (app *application) Snapshot() *facts.Snapshot { return app.store.Snapshot() }
 
 // Apply publishes changes.
@@ -227,6 +227,9 @@ func (app *application) Recent() []facts.Change { return app.store.Recent() }
 
 // Configure starts nothing: facts are pushed.
 func (app *application) Configure(contract.Manifest) {}
+
+// KeepFresh does nothing: pushed facts cost nothing.
+func (app *application) KeepFresh(time.Time) {}
 
 // Refresh calls Options.Refresh.
 func (app *application) Refresh() {

@@ -215,7 +215,7 @@ defer contains r if {
 # title: Tiers are updated from the coldest to the hottest
 # description: >
 #   Data moves from hot nodes to colder ones, and never to a node of an older version. The master goes last whatever its
-#   tier, so nobody waits for it. Only as many waiting pods are looked at as the question names, which are ten.
+#   tier, so nobody waits for it.
 # custom:
 #   codes: [elasticsearch.colder_first] # Nodes of a colder data tier must be updated first.
 #   ends: itself
@@ -227,9 +227,9 @@ defer contains r if {
 	input.target.goes_down == true
 	input.operation.type == "deployment"
 	mine := tier(input.operation.pod)
-	colder := [pod | some pod in input.target.peers.examples; pod != object.get(input, ["election", "leader"], ""); tier(pod) < mine]
+	colder := [pod | some pod in data.acm.pod.peers; pod != object.get(input, ["election", "leader"], ""); tier(pod) < mine]
 	count(colder) > 0
-	r := {"code": "elasticsearch.colder_first", "message": sprintf("colder tiers are updated first; still to go: %s", [concat(", ", colder)])}
+	r := {"code": "elasticsearch.colder_first", "message": sprintf("colder tiers are updated first; still to go: %s", [first_ten(colder)])}
 }
 
 # METADATA
@@ -237,7 +237,7 @@ defer contains r if {
 # description: >
 #   A node of an old version cannot join newer masters, so it would be lost if it restarted late. Mostly this node is
 #   the master, which waits for all others anyway. It is another node only after an election. Nodes that wait for this
-#   node because of their tier are not waited for. Where more than ten nodes wait, the named ones decide.
+#   node because of their tier are not waited for.
 # custom:
 #   codes: [elasticsearch.last_master] # The last master-eligible node is updated after the nodes that are not eligible.
 #   ends: itself
@@ -250,20 +250,22 @@ defer contains r if {
 	input.operation.type == "deployment"
 	eligible(input.operation.pod)
 	not another_waits
-	first := {pod | some pod in input.target.peers.examples} - hotter
+	first := {pod | some pod in data.acm.pod.peers} - hotter
 	count(first) > 0
 	r := {
 		"code": "elasticsearch.last_master",
-		"message": sprintf("%s is the last master-eligible node to be updated; still to go: %s", [input.operation.pod, concat(", ", first)]),
+		"message": sprintf("%s is the last master-eligible node to be updated; still to go: %s", [input.operation.pod, first_ten(first)]),
 	}
 }
 
+first_ten(pods) := concat(", ", array.slice(sort(pods), 0, 10))
+
 another_waits if {
-	some pod in input.target.peers.examples
+	some pod in data.acm.pod.peers
 	eligible(pod)
 }
 
-hotter := {pod | some pod in input.target.peers.examples; tier(pod) > tier(input.operation.pod)}
+hotter := {pod | some pod in data.acm.pod.peers; tier(pod) > tier(input.operation.pod)}
 
 # METADATA
 # title: A node that leaves gets no more shards

@@ -235,7 +235,7 @@ founders := array.slice([pod | some [_, pod] in sort({[index_of(pod), pod] | som
 # title: The pods of the set that are known before there is a cluster
 # description: This one, those that wait with it, those on their way, and those that are there and do not serve yet.
 known_pods := {pod |
-	some pod in (({input.operation.pod} | {p | some p in input.target.peers.examples}) | (object.keys(input.in_flight) | object.keys(data.facts.index.unavailable)))
+	some pod in (({input.operation.pod} | {p | some p in data.acm.pod.peers}) | (object.keys(input.in_flight) | object.keys(data.facts.index.unavailable)))
 	regex.match(sprintf(`^%s-[0-9]+$`, [input.operation.set]), pod)
 }
 
@@ -346,11 +346,11 @@ pods_before := ({pod | some pod, step in input.in_flight; true in {step.joins, s
 learners := {name_of(m) | some m in data.facts.raw.etcd.registered; m.learner == true} - {name_of(m) | some m in registrations}
 
 first_in_line := {pod |
-	some pod in input.target.peers.examples
+	some pod in data.acm.pod.peers
 	input.operation.joins == true
 	pod < input.operation.pod
 } | {pod |
-	some pod in input.target.peers.examples
+	some pod in data.acm.pod.peers
 	input.operation.leaves == true
 	input.target.goes_down == true
 	pod > input.operation.pod

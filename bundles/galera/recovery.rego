@@ -200,7 +200,7 @@ untold := data.facts.raw.galera.untold
 lowest := [pod | some [_, pod] in sort({[index_of(pod), pod] | some pod in known_pods})][0]
 
 known_pods := {pod |
-	some pod in (({input.operation.pod} | {p | some p in input.target.peers.examples}) | (object.keys(input.in_flight) | object.keys(data.facts.index.unavailable)))
+	some pod in (({input.operation.pod} | {p | some p in data.acm.pod.peers}) | (object.keys(input.in_flight) | object.keys(data.facts.index.unavailable)))
 }
 
 index_of(pod) := to_number(regex.find_all_string_submatch_n(`-([0-9]+)(-i[0-9]+)?$`, pod, 1)[0][1])

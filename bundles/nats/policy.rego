@@ -70,7 +70,7 @@ warn contains r if some r in acm.warn
 #   - ref: https://docs.nats.io/running-a-nats-service/configuration/clustering/jetstream_clustering/administration
 defer contains r if {
 	input.operation.type == "scale-in"
-	stream := min({shard.name | some shard in input.target.groups.shard; shard.size == 1})
+	stream := min({name | some name, size in data.acm.pod.shard_sizes; size == 1})
 	r := {"code": "nats.only_replica", "message": sprintf("only %s has stream %s; give it more replicas, or delete it", [input.operation.pod, stream])}
 }
 
@@ -87,6 +87,20 @@ defer contains r if {
 	may_have_streams
 	why := input.target.member.unknown.shards
 	r := {"code": "shards.unknown", "message": sprintf("not known which streams %s holds: %s", [input.operation.pod, why])}
+}
+
+# METADATA
+# title: A partial list of streams is no list
+# description: The server that leads a stream says which of its copies are current, so every server's list counts.
+# custom:
+#   codes: [shards.unknown]
+# related_resources:
+#   - ref: https://docs.nats.io/running-a-nats-service/nats_admin/monitoring
+defer contains r if {
+	input.target.goes_down == true
+	input.operation.type != "scale-in"
+	pod := min({name | some name, _ in data.facts.pods; data.facts.raw.http[name].partial == true})
+	r := {"code": "shards.unknown", "message": sprintf("%s does not list all the streams that it counts", [pod])}
 }
 
 # METADATA

@@ -91,10 +91,15 @@ test_a_server_that_may_hold_more_than_it_lists_keeps_its_volumes if {
 }
 
 test_a_server_that_may_hold_more_than_it_lists_restarts if {
-	every name in partly_listed {
+	every name in ["recovering", "turned_off"] {
 		testing.expect(step(collected[name], "deployment", "nats-2", waited), "approve", set())
 	}
-	testing.expect(step(collected.one_page, "disruption", "nats-1", {}), "approve", set())
+}
+
+test_one_page_of_streams_holds_every_server if {
+	every pod in ["nats-1", "nats-2"] {
+		"shards.unknown" in codes(step(collected.one_page, "disruption", pod, waited))
+	}
 }
 
 test_a_server_that_lists_all_is_rebuilt if {

@@ -109,6 +109,15 @@ behind := {pod |
 	some pod, member in data.facts.raw.patroni.members
 	pod != input.operation.pod
 	member.lag - object.get(member, "held_back", 0) > input.options.own.max_lag_bytes
+	not is_in_time(member)
+}
+
+# METADATA
+# title: A replica that is behind only because the leader writes much
+# description: It has what the leader had some seconds ago. A team that has chosen another max_lag_bytes gets exactly that.
+is_in_time(member) if {
+	member.keeps_up == true
+	input.options.own.max_lag_bytes == 1048576
 }
 
 # METADATA

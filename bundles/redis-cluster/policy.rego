@@ -32,7 +32,7 @@ ends_with_handover(r) if {
 	r.code == "guard.not_on_disk"
 	input.target.goes_down == true
 	input.target.shards.leading > 0
-	every shard in input.target.groups.shard { shard.size > 1 }
+	every size in data.acm.pod.shard_sizes { size > 1 }
 }
 
 # METADATA
@@ -108,7 +108,7 @@ defer contains object.union(r, one_copy_is_enough) if {
 		"code": "redis_cluster.only_copy",
 		"message": sprintf(
 			"no other node has slots %s; give %s a replica first, or set checks.own.copies to 1",
-			[shard.name, input.operation.pod],
+			[shard, input.operation.pod],
 		),
 	}
 }
@@ -159,8 +159,8 @@ defer contains r if {
 # title: The replicas with a disk error that could replace this master
 # description: An election goes by offsets alone, so any replica may win it.
 failing_successors contains replica if {
-	some group in input.target.groups.shard
-	shard := data.facts.shards[group.name]
+	some name in data.acm.pod.shard_names
+	shard := data.facts.shards[name]
 	shard.leader == input.operation.pod
 	not hands_over_to_working_disk(shard)
 	some replica in shard.replicas
@@ -211,7 +211,7 @@ defer contains r if {
 		"code": "redis_cluster.still_needed",
 		"message": sprintf(
 			"slots %s would have %d copies, %v wanted; give them another replica, or move them away: redis-cli --cluster reshard",
-			[shard.name, shard.size - 1, input.options.own.copies],
+			[shard, data.acm.pod.shard_sizes[shard] - 1, input.options.own.copies],
 		),
 		"need": {"action": "shards.drain", "subject": input.operation.pod},
 	}
@@ -327,8 +327,8 @@ disturbs if {
 # description: None where one copy is all that is wanted.
 unreplicated contains shard if {
 	input.options.own.copies > 1
-	some shard in input.target.groups.shard
-	shard.size == 1
+	some shard, size in data.acm.pod.shard_sizes
+	size == 1
 }
 
 # METADATA
@@ -347,7 +347,7 @@ prepared if input.target.custom.agent
 
 prepared if {
 	actions.hands_over
-	every shard in input.target.groups.shard { shard.size > 1 }
+	every size in data.acm.pod.shard_sizes { size > 1 }
 }
 
 prepared if input.operation.pod in data.facts.raw["redis-cluster"].volatile
@@ -371,8 +371,8 @@ for_good if {
 needed_here contains shard if {
 	input.operation.type == "scale-in"
 	input.operation.leaves == true
-	some shard in input.target.groups.shard
-	shard.size - 1 < input.options.own.copies
+	some shard, size in data.acm.pod.shard_sizes
+	size - 1 < input.options.own.copies
 }
 
 # METADATA

@@ -45,7 +45,7 @@ back_to_standalone if {
 	data.facts.pods[pod].index == min({other.index | some other in data.facts.pods})
 	data.facts.pods[pod].available == true
 	pod != input.operation.pod
-	every peer in input.target.peers.examples {
+	every peer in data.acm.pod.peers {
 		peer != pod
 	}
 }

@@ -42,10 +42,66 @@ starts_over if input.operation.replaces_update == true
 # METADATA
 # title: The names of all shards that the pod has a copy of
 # description: >
-#   The input lists at most 20. Only a pod with more costs a scan of all shards, so rules that every step passes must not use this.
+#   A pod with more than 20 costs a scan of all shards. Rules that do not need the names use placement.
 shard_names := {shard.name | some shard in input.target.groups.shard} if {
 	count(input.target.groups.shard) == input.target.shards.count
 } else := {name |
 	some name, shard in data.facts.shards
 	input.operation.pod in shard.replicas
 }
+
+# METADATA
+# title: One of the pod's shards of each size, at least
+# description: By name, how many pods have the shard, without those that are joining. Undefined while the shards are unknown.
+shard_sizes := {shard.name: shard.size | some shard in input.target.groups.shard} if is_array(input.target.groups.shard)
+
+# METADATA
+# title: The pod's placement classes
+# description: >
+#   All its shards, grouped by replicas, copies in sync and minimum. Undefined while the shards are unknown.
+#   The ACM has them in its index. A document of facts has not, so they are computed for it.
+placement := classes if {
+	classes := data.facts.index.placement[input.operation.pod]
+} else := [class | some [_, class] in sort({[class.example, class] | some class in computed_classes})] if {
+	is_object(data.facts.shards)
+}
+
+# METADATA
+# title: The classes of a document of facts
+# description: As the ACM computes them.
+computed_classes contains class if {
+	some key in {key | some key in class_keys}
+	names := [name | some name, other in class_keys; other == key]
+	leaders := [data.facts.shards[name].leader | some name in names]
+	class := object.union(key, {
+		"count": count(names),
+		"example": min(names),
+		"leaders": sort({leader | some leader in leaders}),
+		"leaderless": count(names) - count(leaders),
+	})
+}
+
+# METADATA
+# title: What makes a class, for each of the pod's shards
+# description: The order of the copies does not count.
+class_keys[name] := {"replicas": sort(shard.replicas), "in_sync": sort(shard.in_sync), "min_in_sync": shard.min_in_sync} if {
+	some name, shard in data.facts.shards
+	input.operation.pod in shard.replicas
+}
+
+# METADATA
+# title: The other pods that stay up
+# description: They are available, and no step in flight takes them down.
+staying contains name if {
+	some name, other in data.facts.pods
+	other.available == true
+	name != input.operation.pod
+	not input.in_flight[name].takes_down == true
+}
+
+# METADATA
+# title: All other pods with a step of the same type
+# description: Those that input.target.peers counts, sorted. Undefined if there are more than 2,000.
+peers := input.target.peers.examples if {
+	count(input.target.peers.examples) == input.target.peers.count
+} else := input.target.peers.all

@@ -169,8 +169,9 @@ led_by_others if keeps_data(input.election.leader)
 led_by_others if {
 	not input.election
 	shards_listed
-	every shard in data.acm.pod.shard_names {
-		keeps_data(data.facts.shards[shard].leader)
+	every class in data.acm.pod.placement {
+		class.leaderless == 0
+		every leader in class.leaders { keeps_data(leader) }
 	}
 }
 
@@ -185,8 +186,8 @@ shards_copied if {
 shards_copied if {
 	shards_listed
 	input.target.shards.last_copy.count == 0
-	every shard in data.acm.pod.shard_names {
-		some name in data.facts.shards[shard].in_sync
+	every class in data.acm.pod.placement {
+		some name in class.in_sync
 		keeps_data(name)
 	}
 }

@@ -4,9 +4,6 @@
 #   Limits how many pods of a group may be down at once, with those that are going down. A pod that is already down costs nothing more.
 #
 #   For example, `"budget": {"zone": {"max_groups": 1}}` allows pods of only one zone to be down.
-#
-#   For shards, prefer a number to a percentage. Of a pod with more than 20 shards, only those with the most copies down and the fewest left
-#   are checked. That is exact for a number, and for a percentage only if all shards have equally many copies.
 package acm.checks.budget
 
 # METADATA
@@ -141,7 +138,14 @@ allowed(limit, size) := limit if {
 # METADATA
 # title: One reason for a grouping
 # description: Of many shards the first is shown and the others counted.
-reason(grouping, texts) := {"code": sprintf("budget.%s", [grouping]), "message": message(texts)}
+reason(grouping, texts) := {"code": sprintf("budget.%s", [grouping]), "message": message(texts)} if {
+	not is_sample(grouping)
+} else := {"code": sprintf("budget.%s", [grouping]), "message": sprintf("%s; and maybe more", [texts[0]])}
+
+# METADATA
+# title: The list has one group of each kind
+# description: That decides like all of them, but does not count them.
+is_sample("shard") if count(memberships.shard) < input.target.shards.count
 
 # METADATA
 # title: The first text, and how many more

@@ -27,10 +27,10 @@ options := {"apart": {
 #     description: how the scheduler is told to keep pods apart
 defer contains r if {
 	moves
-	shared := [sprintf("shard %s with %s", [shard, concat(", ", beside)]) |
-		some shard in data.acm.pod.shard_names
+	shared := [sprintf("shard %s with %s", [class.example, concat(", ", beside)]) |
+		some class in data.acm.pod.placement
 		beside := [other |
-			some other in data.facts.shards[shard].replicas
+			some other in class.replicas
 			not other in {input.operation.pod, input.operation.counterpart}
 			data.facts.pods[other][apart] == place
 		]
@@ -66,9 +66,12 @@ defer contains r if {
 
 # METADATA
 # title: A pod that is up is moved for good
-# description: The new pod runs by now. A pod that is down protects nothing anymore.
+# description: >
+#   The new pod runs by now. A pod that is down protects nothing anymore. A rebuilt pod has no successor beside it: the
+#   scheduler places it after the old one has gone.
 moves if {
 	input.operation.type == "swap"
+	input.operation.counterpart
 	input.target.goes_down == true
 }
 

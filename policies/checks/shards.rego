@@ -144,8 +144,8 @@ defer contains r if {
 	r := {
 		"code": "shards.only_copy",
 		"message": sprintf(
-			"%s is being removed, and has the only copy of shards %s; give them another copy, or delete them. If its volumes move along, set checks.shards.volumes_move",
-			[input.operation.pod, concat(", ", only)],
+			"%s is being removed, and has the only copy of shards %s%s; give them another copy, or delete them. If its volumes move along, set checks.shards.volumes_move",
+			[input.operation.pod, concat(", ", only), concat("", [" and maybe more" | count(input.target.groups.shard) < input.target.shards.count])],
 		),
 	}
 }

@@ -100,8 +100,8 @@ needed if {
 
 needed if {
 	not input.options.drained
-	some shard in data.acm.pod.shard_names
-	every pod in data.facts.shards[shard].replicas {
+	some class in data.acm.pod.placement
+	every pod in class.replicas {
 		not elsewhere(pod)
 	}
 }

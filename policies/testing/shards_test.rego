@@ -91,13 +91,10 @@ test_peers_among_the_replicas_of_shards_it_leads if {
 	s.peers.examples == ["db-0", "db-2"]
 }
 
-test_of_many_shards_both_extremes_are_shown if {
+test_of_many_shards_one_of_each_kind_is_shown if {
 	many := {sprintf("s%02d", [i]): {"replicas": array.concat(["db-1"], [sprintf("x-%d", [j]) | some j in numbers.range(1, 1 + (i % 4))])} |
 		some i in numbers.range(1, 30)
 	}
 	groups := [m.name | some m in ask({"shards": many, "pods": {"x-1": {}, "x-2": {}}}).target.groups.shard]
-	groups == [
-		"s01", "s02", "s03", "s04", "s05", "s06", "s07", "s08", "s09", "s10",
-		"s11", "s12", "s15", "s16", "s19", "s20", "s23", "s24", "s27", "s28",
-	]
+	groups == ["s01", "s02", "s03", "s04"]
 }

@@ -33,8 +33,8 @@ package acm.testing
 # 6. A membership in a shard is over `replicas`, wanted or not, without joining pods.
 #    - A replica is down when it is unavailable, going down, or not in `facts.pods`.
 #    - `other_groups` are other shards with a replica down, the target aside.
-#    - Of more than 20 shards, the list keeps the 10 with the highest `others_down` and the 10 with the lowest
-#      `size - others_down`, of which the smaller come first. Names break ties. The 10 to 20 entries are sorted by name.
+#    - Of more than 20 shards, the list keeps the first of each kind, sorted by name. Shards are of one kind if they have the same
+#      `min_in_sync`, and their copies match one to one: in zone, and in being the target's, in sync, down and joining.
 # 7. `totals.pods` are the counted pods. `totals.down` are the counted pods that are down, the target included.
 #    `totals.unexpected` are:
 #    - counted pods that are not up, not in flight and not out of service;
@@ -91,7 +91,7 @@ target_of(spec, c) := object.union_n([
 		"is_leader": object.get(c.facts, ["election", "leader"], "") == name,
 		"groups": groups_of(c),
 		"custom": custom_of(c),
-		"peers": named(peers_of(spec, c)),
+		"peers": with_all_names(peers_of(spec, c)),
 	},
 	seen_of(c, name),
 	{"member": member | some member in [c.facts.members[name]]},
@@ -104,6 +104,11 @@ target_of(spec, c) := object.union_n([
 	name := c.op.pod
 	down := count({n | some n in (object.keys(c.facts.pods) - c.up); n == name}) > 0
 }
+
+# METADATA
+# title: target.peers
+# description: It has all names if the examples leave some out.
+with_all_names(names) := object.union(named(names), {"all": sort(names) | count(names) > 10; count(names) <= 2000})
 
 # METADATA
 # title: Kubernetes has the pod
@@ -159,12 +164,13 @@ membership(c, grouping, group) := {
 
 # METADATA
 # title: The pod's places in its shards
-# description: Sorted by shard. Of more than 20, the 10 with the most others down and the 10 with the fewest left.
-shard_memberships(c, shards) := [all[id] | some id in sort(chosen)] if {
+# description: Sorted by shard. Of more than 20, the first of each kind.
+shard_memberships(c, shards) := [all[id] | some id in sort(object.keys(all))] if {
 	hurt := {id: names | some id, shard in shards; names := lost_copies(c, shard); count(names) > 0}
+	held := {id: shard | some id, shard in shards; c.op.pod in shard.replicas}
 	all := {id: m |
-		some id, shard in shards
-		c.op.pod in shard.replicas
+		some id in shown_shards(c, held)
+		shard := held[id]
 		elsewhere := object.keys(hurt) - {id}
 		m := {
 			"name": id,
@@ -175,19 +181,28 @@ shard_memberships(c, shards) := [all[id] | some id in sort(chosen)] if {
 			"other_groups": first_ten(elsewhere),
 		}
 	}
-	chosen := extremes(all)
 }
 
 # METADATA
 # title: The shards that are shown
-# description: Of those with equally many copies left, the smaller comes first. Equal ones are in order of name.
-extremes(all) := object.keys(all) if count(all) <= 20
+# description: All of at most 20, and otherwise the first of each kind.
+shown_shards(_, held) := object.keys(held) if count(held) <= 20
 
-extremes(all) := {m[1] | some m in array.slice(most_down, 0, 10)} | {m[1] | some m in array.slice(fewest_left, 0, 10)} if {
-	count(all) > 20
-	most_down := sort({[0 - m.others_down, id] | some id, m in all})
-	fewest_left := sort({[[m.size - m.others_down, m.size], id] | some id, m in all})
+shown_shards(c, held) := {min({id | some id, other in kinds; other == kind}) | some kind in {kind | some kind in kinds}} if {
+	count(held) > 20
+	kinds := {id: [shard.min_in_sync, sort([kind_of_copy(c, shard, name) | some name in shard.replicas])] | some id, shard in held}
 }
+
+# METADATA
+# title: What a rule about placement can ask of one copy
+# description: Everything but its pod's name.
+kind_of_copy(c, shard, name) := [
+	object.get(c.facts.pods, [name, "zone"], ""),
+	name == c.op.pod,
+	name in shard.in_sync,
+	name in (c.up - c.going_down),
+	name in c.joining,
+]
 
 # METADATA
 # title: Other copies of a shard that are down

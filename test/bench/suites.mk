@@ -38,8 +38,11 @@ bench.evaluation: modules
 	$(call say,benchmarks of the evaluation)
 	@$(OFFLINE) go test -run '^$$' -bench '$(BENCH)' -benchmem ./acm/internal/policies/engine/...
 
-# What a changed fact costs.
+# The largest size of each sharded bundle within the ACM's shipped memory, the cost of a request there, and what a changed fact costs.
 bench.facts: modules
+	$(call say,databases of production size)
+	@.ci/install rabbitmq nats redis
+	@GOMEMLIMIT=750MiB GOGC=200 $(OFFLINE) go test -C acm/internal/serving/sizes -tags systems -count=1 -timeout 30m -run '^Test(Sizes|Real|.*Like)' $(TESTFLAGS)
 	$(call say,benchmarks of the fact store)
 	@$(OFFLINE) go test -run '^$$' -bench '$(BENCH)' -benchmem ./acm/internal/model/facts/...
 

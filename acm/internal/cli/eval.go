@@ -46,7 +46,7 @@ func (o *offlineOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.facts, "facts", "", "file with the facts document, for example facts.json")
 	f.StringVar(&o.operation, "operation", "", "file with the operation, for example operation.yaml")
 	f.StringVar(&o.now, "now", "", "the time to evaluate at, for example 2026-12-01T02:30:00Z")
-	f.DurationVar(&o.evaluationTimeout, "evaluation-budget", time.Second, "time that one evaluation may take, for example 100ms")
+	f.DurationVar(&o.evaluationTimeout, "evaluation-budget", engine.DefaultCPULimit, "CPU time that one evaluation may use, for example 200ms; the default is that of acm serve")
 }
 
 func evalCommand() *cobra.Command {
@@ -325,6 +325,9 @@ func (*staticFacts) Configure(contract.Manifest) {}
 
 // Refresh does nothing.
 func (*staticFacts) Refresh() {}
+
+// KeepFresh does nothing.
+func (*staticFacts) KeepFresh(time.Time) {}
 
 type singlePolicy struct{ policy contract.Policy }
 

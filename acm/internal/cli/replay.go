@@ -51,7 +51,7 @@ or if it was recorded under another policy contract. All other decisions are rep
 	f := cmd.Flags()
 	f.StringVar(&o.bundle, "bundle", "", "folder or tarball of the bundle to evaluate, for example bundles/etcd")
 	f.BoolVar(&o.failOnDifference, "fail-on-difference", false, "exit with code 1 when a decision differs, for example in CI")
-	f.DurationVar(&o.evaluationTimeout, "evaluation-budget", time.Second, "time that one evaluation may take, for example 100ms")
+	f.DurationVar(&o.evaluationTimeout, "evaluation-budget", engine.DefaultCPULimit, "CPU time that one evaluation may use, for example 200ms; the default is that of acm serve")
 	requireFlags(cmd, "bundle")
 	return cmd
 }

@@ -51,6 +51,7 @@ type badReply struct {
 func TestCollectors(t *testing.T) {
 	exporter := webReplies()
 	maps.DeleteFunc(exporter, func(name string, _ badReply) bool { return strings.HasPrefix(name, "JSON") })
+	exporter["declared"] = badReply{talk: exporter["declared"].talk, want: "more than 1024 MiB"}
 	exporter["many series"] = badReply{talk: webReply(200, strings.Repeat("up 1\n", 20_000)), want: spent}
 	exporter["many labels"] = badReply{talk: webReply(200, "up{"+strings.Repeat(`a="",`, 1000)+"} 1\n"), want: "more than 128 labels"}
 	table := map[string]map[string]badReply{
@@ -406,13 +407,14 @@ func kafkaServer(responses ...kmsg.Response) bt.Talk {
 
 func kafkaReplies() map[string]badReply {
 	metadata := func(brokers int, topic string) kmsg.Response {
-		return &kmsg.MetadataResponse{Version: 8, Brokers: make([]kmsg.MetadataResponseBroker, brokers), Topics: []kmsg.MetadataResponseTopic{
+		return &kmsg.MetadataResponse{Version: 12, Brokers: make([]kmsg.MetadataResponseBroker, brokers), Topics: []kmsg.MetadataResponseTopic{
 			{Topic: &topic, Partitions: make([]kmsg.MetadataResponseTopicPartition, 1)},
 		}}
 	}
 	page := &kmsg.DescribeTopicPartitionsResponse{NextCursor: &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: strings.Repeat("x", 1000)}}
 	return map[string]badReply{
-		"declared":       {talk: bt.Answers("\x06\x00\x00\x00"), want: "> limit 4194304"},
+		"declared":       {talk: bt.Answers("\x06\x00\x00\x00"), want: "more than 4 MiB"},
+		"beyond a table": {talk: bt.Answers("\x09\x00\x00\x00"), want: "> limit 134217728"},
 		"the sum":        {talk: bt.Answers("\x00\x40\x00\x00"), want: spent},
 		"declared count": {talk: bt.Answers("\x00\x00\x00\x0b\x00\x00\x00\x00\x00\x00\xff\xff\xff\xff\x07"), want: "not contain enough data"},
 		"many brokers":   {talk: kafkaServer(metadata(2001, "a")), want: tooManyMembers},

@@ -33,6 +33,7 @@ import (
 	"assent.dev/assent/acm/internal/serving/console"
 	"assent.dev/assent/acm/internal/serving/peers"
 	"assent.dev/assent/acm/internal/serving/server"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 	"assent.dev/assent/proto/telemetry/buildinfo"
 	"assent.dev/assent/proto/telemetry/tracing"
@@ -80,7 +81,7 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	p.pods = k8s.New(client, realClock, log.WithName("kubernetes"))
 	p.pods.WatchAllAddresses(client)
 	collecting := collect.Options{
-		Pauses:     &collect.Pauses{},
+		Pauses: &collect.Pauses{}, Listings: &listing.Register{},
 		Kubernetes: p.pods, Kinds: allCollectorKinds(o.secrets, o.kubeconfig), Clock: realClock, Log: log.WithName("collect"),
 	}
 	var options []grpc.ServerOption

@@ -35,7 +35,7 @@ func (p *process) addPolicies(o serveOptions, config *rest.Config, gate bundle.G
 	})
 	p.teams = teampolicy.New(teampolicy.Options{
 		Bundles: p.bundles, Floor: o.floor, Gate: gate, EvaluationCPU: o.evaluationCPULimit, Reach: o.reach, Secrets: o.secrets, Client: client, Dynamic: objects, Pods: p.pods, Kinds: collecting.Kinds,
-		PodSecrets: o.podSecrets, Actions: collectors.Actions(),
+		Listings: collecting.Listings, PodSecrets: o.podSecrets, Actions: collectors.Actions(),
 		Clock: collecting.Clock, Log: p.log.WithName("policies"), Changed: func(namespace, name string) { p.server.PolicyChanged(namespace, name) },
 	})
 	return nil

@@ -118,12 +118,26 @@ func (ev *Evaluator) decideRequest(ctx context.Context, s *decision.State, now t
 	if ev.flight.detectChange(s, flight, now) {
 		ev.Facts.Refresh()
 	}
+	ev.Facts.KeepFresh(waitsUntil(s, now))
 	ev.lastRequest = reopenDenials(ev.completeRequest(s, ev.answeredFrom, flight, now), flight, policy.Revision(), now)
 	b := ev.newBatch(ctx, ev.lastRequest, policy, ev.answeredFrom, flight, now)
 	b.tooNew = s.Session.TooNew(ev.ExpiresAfter)
 	answer := decision.Answer{SessionID: s.Session.ID, RequestNumber: s.RequestNumber, Decisions: b.decideAll(ctx)}
 	ev.reservations = flight.Reservations()
 	return answer
+}
+
+// maxRequestGap is how long a step counts as waiting without another request. An operator sends a last one when no step is left,
+// unless it has stopped, or has gone to another replica.
+const maxRequestGap = 2 * time.Minute
+
+// waitsUntil returns until when the request's steps need fresh facts, or the zero time if none waits.
+func waitsUntil(s *decision.State, now time.Time) time.Time {
+	waits := slices.ContainsFunc(s.Instances, func(i decision.Instance) bool { return !i.State.InFlight() })
+	if !waits {
+		return time.Time{}
+	}
+	return now.Add(maxRequestGap)
 }
 
 // configureCollectors starts the collectors of a manifest, and stops all others.

@@ -90,6 +90,8 @@ type freshness struct {
 	outdatedPod *decision.PodVersion
 	// foreignPod is one of the operator's Pods if this ACM sees none of them; else nil.
 	foreignPod *decision.PodVersion
+	// ofPreview is true if nothing is approved. The facts of a costly collector then count while it rests.
+	ofPreview bool
 }
 
 func newFreshness(m contract.Manifest, s *decision.State, snapshot *facts.Snapshot, changedAt, now time.Time) freshness {
@@ -137,6 +139,8 @@ func (f freshness) collectorFault(name string, snapshot *facts.Snapshot, checkBe
 	source := snapshot.Collectors()[name]
 	spec := f.manifest.Collectors[name]
 	switch {
+	case !source.Delivered() && source != nil && source.Pace.Costly && source.Error == "":
+		return newFactsFault(decision.CodeFactsBehind, name, "collector %s is listing the shards", name)
 	case !source.Delivered() && (source == nil || source.Error == ""):
 		return newFactsFault(decision.CodeFactsMissing, name, "collector %s has delivered nothing yet", name)
 	case !source.Delivered() || !source.OK:
@@ -146,7 +150,9 @@ func (f freshness) collectorFault(name string, snapshot *facts.Snapshot, checkBe
 	switch {
 	case source.AsOf > decision.Unix(f.now.Add(maxClockSkew)):
 		return newFactsFault(decision.CodeFactsStale, name, "facts of collector %s are from the future: this ACM's clock was set back; new ones are being collected", name)
-	case age > spec.MaxAge:
+	case source.Pace.Costly && !f.ofPreview && f.hasExpired(name, source):
+		return newFactsFault(decision.CodeFactsBehind, name, "collector %s pauses between two lists of shards; the next one is on its way", name)
+	case !source.Pace.Costly && f.hasExpired(name, source):
 		return newFactsFault(decision.CodeFactsStale, name, "facts of collector %s are %s old, %s allowed", name, age.Round(time.Millisecond), spec.MaxAge)
 	case !checkBehind:
 		return nil
@@ -154,8 +160,24 @@ func (f freshness) collectorFault(name string, snapshot *facts.Snapshot, checkBe
 		return f.podsBehindOperator(snapshot)
 	case source.AsOf <= decision.Unix(f.changedAt):
 		return newFactsFault(decision.CodeFactsBehind, name, "facts of collector %s are older than the last change; new ones are being collected", name)
+	case source.Pace.WarmingUp:
+		return newFactsFault(decision.CodeFactsBehind, name, "collector %s watches for a few seconds whether the members keep up with the writes", name)
 	}
 	return nil
+}
+
+// hasExpired reports whether a collector's facts are older than its max_age_seconds. The time of a costly collection comes on top.
+func (f freshness) hasExpired(name string, source *facts.Source) bool {
+	took := time.Duration(source.Pace.Took * float64(time.Second))
+	return f.ageOf(source) > f.manifest.Collectors[name].MaxAge+took
+}
+
+// restsOnExpiredFacts reports whether the facts of a costly collector have expired.
+func (f freshness) restsOnExpiredFacts(snapshot *facts.Snapshot) bool {
+	return slices.ContainsFunc(f.collectors, func(name string) bool {
+		source := snapshot.Collectors()[name]
+		return source != nil && source.Pace.Costly && source.AsOf > 0 && f.hasExpired(name, source)
+	})
 }
 
 // podsBehindOperator returns a fault if the operator has seen newer Pods than this ACM, or other Pods.

@@ -68,12 +68,14 @@ func (n noPolicy) Policy(string) (contract.Policy, *decision.SystemError) { retu
 
 // pushed are facts that the test brings in.
 type pushed struct {
+	freshUntil atomic.Pointer[time.Time]
 	configured atomic.Pointer[contract.Manifest]
 	*facts.Store
 	refreshed atomic.Int32
 }
 
 func (p *pushed) Configure(m contract.Manifest) { p.configured.Store(&m) }
+func (p *pushed) KeepFresh(until time.Time)     { p.freshUntil.Store(&until) }
 func (p *pushed) Refresh()                      { p.refreshed.Add(1) }
 
 // fixture is an evaluator with everything around it.

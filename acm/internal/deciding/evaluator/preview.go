@@ -88,7 +88,18 @@ func (ev *Evaluator) decidePreview(ctx context.Context, q Query, policy contract
 	flight := decision.NewFlight(s, now, ev.ExpiresAfter)
 	b := ev.newBatch(ctx, ev.completeRequest(s, snapshot, flight, now), policy, snapshot, flight, now)
 	b.locked = maps.Clone(flight.Steps())
-	return decision.Answer{Decisions: b.decideAll(ctx)}, nil
+	b.fresh.ofPreview = true
+	decisions := b.decideAll(ctx)
+	if needsNewFacts(q, decisions) && b.fresh.restsOnExpiredFacts(snapshot) {
+		ev.Facts.Refresh()
+	}
+	return decision.Answer{Decisions: decisions}, nil
+}
+
+// needsNewFacts reports whether a preview is worth a costly listing, which the next preview then uses.
+// One in the background is only if it has found a hold, since that may have ended.
+func needsNewFacts(q Query, decisions []decision.Decision) bool {
+	return slices.ContainsFunc(decisions, func(d decision.Decision) bool { return !q.Background || d.Verdict != decision.Approve })
 }
 
 // factsFor returns the facts that a policy would see if it were in force, or a fault if the collected facts are not enough for it.

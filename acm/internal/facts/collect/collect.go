@@ -1,6 +1,6 @@
 // Package collect keeps the facts of one application fresh. Pods and nodes come from a source that all applications share.
 // The other facts come from one loop for each collector that the bundle declares. A loop collects at its interval, and at once
-// after Refresh. It backs off while the collector fails as a whole. A server that does not answer is no such failure:
+// after Refresh. One whose list of shards is costly keeps the pace of package listing. It backs off while the collector fails as a whole. A server that does not answer is no such failure:
 // the collector reports its facts as unknown.
 package collect
 
@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -23,6 +24,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/process/memory"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 )
 
 // Kubernetes delivers the pods and nodes of applications.
@@ -32,7 +34,7 @@ type Kubernetes interface {
 	Open(namespace, application string, groups map[string][]string, sink func(facts.Changes)) (closing func())
 }
 
-// Options configure an Application. Kinds and Pauses are optional. Zero durations mean the defaults.
+// Options configure an Application. Kinds, Pauses and Listings are optional. Zero durations mean the defaults.
 type Options struct {
 	Kubernetes Kubernetes
 	Kinds      map[string]collectorapi.Kind
@@ -44,6 +46,8 @@ type Options struct {
 	MaxBackOff time.Duration
 	// Pauses are shared by the applications of a process; nil for an application that is alone.
 	Pauses *Pauses
+	// Listings are shared in the same way, and with the checks of visibility.
+	Listings *listing.Register
 }
 
 // Defaults of Options.
@@ -63,6 +67,8 @@ type Application struct {
 	listed     chan struct{}
 	markListed func()
 	deliveries serialQueue
+	// freshUntil is nil, or the time until which a step counts as waiting.
+	freshUntil atomic.Pointer[time.Time]
 
 	mu              sync.Mutex
 	manifest        *contract.Manifest
@@ -78,6 +84,7 @@ func Open(o Options, ref decision.ApplicationRef, published func(*facts.Snapshot
 	o.Interval = cmp.Or(o.Interval, DefaultInterval)
 	o.MaxBackOff = cmp.Or(o.MaxBackOff, DefaultMaxBackOff)
 	o.Pauses = cmp.Or(o.Pauses, &Pauses{})
+	o.Listings = cmp.Or(o.Listings, &listing.Register{})
 	a := &Application{o: o, ref: ref, store: facts.NewStore(published), loops: map[string]*loop{}, listed: make(chan struct{})}
 	a.markListed = sync.OnceFunc(func() { close(a.listed) })
 	a.ctx, a.end = context.WithCancel(context.Background())
@@ -190,6 +197,26 @@ func (a *Application) Refresh() {
 		default:
 		}
 	}
+}
+
+// KeepFresh makes costly collectors collect often until that time. It wakes those that rest.
+func (a *Application) KeepFresh(until time.Time) {
+	rested := !a.stepWaits()
+	a.freshUntil.Store(&until)
+	if !rested || !a.stepWaits() {
+		return
+	}
+	for _, source := range a.Snapshot().Collectors() {
+		if source.Pace.Costly {
+			a.Refresh()
+			return
+		}
+	}
+}
+
+func (a *Application) stepWaits() bool {
+	until := a.freshUntil.Load()
+	return until != nil && a.o.Clock.Now().Before(*until)
 }
 
 // Close stops the deliveries from Kubernetes and all loops, and waits until they have ended.

@@ -16,6 +16,7 @@ import (
 	"assent.dev/assent/acm/internal/process/recovery"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 )
 
 // maxAddressAge is how long after the last update from Kubernetes the pods' addresses are still queried, and sent credentials.
@@ -39,6 +40,9 @@ type loop struct {
 	lastLoggedPanic string
 	// replyBytes is how much memory the replies of the last collection needed, even if they did not get it.
 	replyBytes int
+	// lastListing is what listing the shards cost in the last collection. warmingUp is that collection's Facts.WarmingUp.
+	lastListing listing.Result
+	warmingUp   bool
 	// kept is the memory of the published facts, which counts against the namespace.
 	kept *memory.Kept
 	// silences outlast the collector, which is created again for other credentials.
@@ -75,18 +79,28 @@ func (l *loop) runUntilStopped(ctx context.Context) {
 		} else {
 			wait = interval
 		}
+		ended := l.o.Clock.Now()
 		if !l.pauseIfCostly(ctx) {
 			return
 		}
-		if !l.waitForNextCollection(ctx, wait-l.o.Clock.Since(began), listed) {
+		if !l.waitForNextCollection(ctx, l.timeToNextCollection(began, ended, wait), listed) {
 			return
 		}
 	}
 }
 
-// pauseIfCostly sleeps after a collection with large replies. Refresh does not end this sleep. It returns false if ctx ends meanwhile.
+// timeToNextCollection returns how long to wait from now, after a collection that began and ended at these times.
+func (l *loop) timeToNextCollection(began, ended time.Time, interval time.Duration) time.Duration {
+	if l.warmingUp {
+		return l.o.Interval - l.o.Clock.Since(began)
+	}
+	return max(interval-l.o.Clock.Since(began), l.lastListing.Pause(l.stepWaits())-l.o.Clock.Since(ended))
+}
+
+// pauseIfCostly sleeps after a collection with large replies, or with a costly listing. Refresh does not end this sleep.
+// It returns false if ctx ends meanwhile.
 func (l *loop) pauseIfCostly(ctx context.Context) bool {
-	pause := l.o.Pauses.reservePause(l.ref.Namespace, l.replyBytes, l.o.Clock.Now())
+	pause := max(l.o.Pauses.reservePause(l.ref.Namespace, l.replyBytes, l.o.Clock.Now()), l.lastListing.LeastPause())
 	return pause == 0 || await.Sleep(ctx, l.o.Clock, pause)
 }
 
@@ -107,6 +121,8 @@ func (l *loop) waitForNextCollection(ctx context.Context, wait time.Duration, li
 // collectAndReport collects once, or twice if a pod may accept another login.
 // It publishes the facts or the error, and returns true if the collector failed as a whole.
 func (l *loop) collectAndReport(ctx context.Context, began time.Time) bool {
+	l.lastListing = listing.Result{}
+	l.warmingUp = false
 	err := l.tryCollect(ctx, began, true)
 	if errors.Is(err, errOtherLogin) {
 		err = l.tryCollect(ctx, began, false)
@@ -114,7 +130,7 @@ func (l *loop) collectAndReport(ctx context.Context, began time.Time) bool {
 	if err == nil || ctx.Err() != nil {
 		return false
 	}
-	l.publishReport(facts.Report{Collector: l.name, AsOf: decision.Unix(began), Error: err.Error()})
+	l.publishReport(facts.Report{Collector: l.name, AsOf: decision.Unix(began), Error: err.Error(), Pace: l.paceSince(began)})
 	return true
 }
 
@@ -148,8 +164,12 @@ func (l *loop) tryCollect(ctx context.Context, began time.Time, mayRepeat bool) 
 	}
 	ctx, end := memory.Replies.Allow(ctx, l.ref.Namespace)
 	defer end()
-	found, err := l.collector.Collect(ask.WithTimeout(ctx, l.spec.Timeout), pods, began)
+	attempt := &listing.Attempt{Lister: l.o.Listings.ListerOf(l.ref, l.name, began), Clock: l.o.Clock, Slow: l.publishListing}
+	found, err := l.collector.Collect(attempt.Begin(ask.WithTimeout(ctx, l.spec.Timeout)), pods, began)
 	l.replyBytes = memory.AllowanceOf(ctx).Wanted()
+	l.lastListing = attempt.End(ctx, found)
+	// A limit fails the whole collector, so that each step's first reason names it.
+	err = cmp.Or(err, l.lastListing.Limit)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -158,13 +178,29 @@ func (l *loop) tryCollect(ctx context.Context, began time.Time, mayRepeat bool) 
 	}
 	if err := l.kept.Replace(memory.AllowanceOf(ctx).Spent()); err != nil {
 		l.closeCollector() // the collector may cache the facts that did not fit
+		l.lastListing = attempt.Exceed(err)
 		return err
 	}
 	if found != nil && found.Members != nil {
 		l.silences.markSilent(found.Members, decision.Unix(began))
 	}
-	l.publishReport(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found})
+	l.warmingUp = found != nil && found.WarmingUp
+	l.publishReport(facts.Report{Collector: l.name, AsOf: decision.Unix(began), OK: true, Facts: found, Pace: l.paceSince(began)})
 	return nil
+}
+
+// paceSince returns the pace of the collection that began at that time, and ends now.
+func (l *loop) paceSince(began time.Time) facts.Pace {
+	pace := facts.Pace{Costly: l.lastListing.IsCostly(), WarmingUp: l.warmingUp}
+	if pace.Costly {
+		pace.Took = l.o.Clock.Since(began).Seconds()
+	}
+	return pace
+}
+
+// publishListing tells the evaluator that facts are on their way, although they are late.
+func (l *loop) publishListing() {
+	l.store.Apply(facts.Changes{At: decision.Unix(l.o.Clock.Now()), Listing: []string{l.name}})
 }
 
 func (l *loop) publishReport(r facts.Report) {

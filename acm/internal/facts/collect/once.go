@@ -14,6 +14,7 @@ import (
 	"assent.dev/assent/acm/internal/process/memory"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 )
 
 // Once runs each collector of a manifest one time on the given pods and nodes, and returns the resulting snapshot.
@@ -32,17 +33,32 @@ func Once(ctx context.Context, kinds map[string]collectorapi.Kind, clk clock.Pas
 			continue
 		}
 		began := clk.Now()
-		found, again, err := runCollectorOnce(ctx, kinds[name], m, a, name, store.Snapshot(), began)
+		register, forCheck := listing.RegisterOfCheck(ctx)
+		attempt := &listing.Attempt{Lister: register.ListerOf(a, name, began), Clock: clk, ForCheck: forCheck}
+		collecting := attempt.Begin(withAllowance(ctx))
+		found, again, err := runCollectorOnce(collecting, kinds[name], m, a, name, store.Snapshot(), began)
 		if again {
-			found, _, err = runCollectorOnce(ctx, kinds[name], m, a, name, store.Snapshot(), began)
+			found, _, err = runCollectorOnce(collecting, kinds[name], m, a, name, store.Snapshot(), began)
 		}
 		report := facts.Report{Collector: name, AsOf: decision.Unix(began), OK: true, Facts: found}
+		if limit := attempt.End(collecting, found).Limit; limit != nil {
+			// The members stay. An application whose members are unseen for long is drained without them.
+			report = facts.Report{Collector: name, Error: limit.Error(), Facts: found}
+		}
 		if err != nil {
 			report = facts.Report{Collector: name, Error: err.Error()}
 		}
 		store.Apply(facts.Changes{At: decision.Unix(clk.Now()), Reports: []facts.Report{report}})
 	}
 	return store.Snapshot()
+}
+
+// withAllowance returns a context with an allowance for replies, unless the caller has given one.
+func withAllowance(ctx context.Context) context.Context {
+	if memory.AllowanceOf(ctx) == nil {
+		return memory.Allow(ctx)
+	}
+	return ctx
 }
 
 // runCollectorOnce creates a collector, collects, and closes it. again is true if a pod may accept another login.
@@ -55,9 +71,6 @@ func runCollectorOnce(
 	}
 	c := kind(a, settings)
 	defer c.Close()
-	if memory.AllowanceOf(ctx) == nil {
-		ctx = memory.Allow(ctx)
-	}
 	found, err = c.Collect(ask.WithTimeout(ctx, m.Collectors[name].Timeout), pods, now)
 	if err != nil {
 		return found, false, err

@@ -105,7 +105,8 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	f.Members = run.completeMembers(ctx, f.Members, raw, unknown)
 	f.Shards = fromCluster.shards
 	if c.settings.mergesShards() {
-		f.Shards = run.shards.mergeAll(f.Members, unknown)
+		f.Shards = run.shards.listShards(ctx, f.Members, unknown)
+		maps.Copy(unknown, run.more.unknown) // it has the failed requests for each item now
 	}
 	if len(unknown) > 0 {
 		raw["unknown"] = unknown

@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	// maxItems bounds one list for "each", and maxItemRequests bounds the lists of all pods together.
-	maxItems, maxItemRequests = 100, 1000
-	// eachTimeout bounds the time for all items of one request with "each".
-	eachTimeout = 2 * time.Second
+	// maxItemRequests bounds the lists for "each" of all pods together, and eachTimeout the time for all their items.
+	maxItemRequests = 1000
+	eachTimeout     = 2 * time.Second
+	// maxShardRequests applies instead to a request that gives only shards. It has the time and the pauses of a listing.
+	maxShardRequests = 10_000
 )
 
 // checkEach validates the setting "each" of one request, and its use of {item}.
@@ -47,11 +48,9 @@ type itemRequest struct {
 
 // queryEachItem sends a request once for each item of the lists, which are keyed by pod like the earlier answers.
 // A pod's result has all its items or none, so that a rule over every item misses no bad one.
-func (c *collection) queryEachItem(ctx context.Context, name string, lists map[string]ask.Answer[any]) {
+func (c *collection) queryEachItem(ctx context.Context, name string, lists map[string]ask.Answer[any], maxRequests int) {
 	q := c.settings.More[name]
-	ctx, cancel := ask.Within(ctx, eachTimeout)
-	defer cancel()
-	requests, failed := itemRequestsOf(lists, q.Each)
+	requests, failed := itemRequestsOf(lists, q.Each, maxRequests)
 	values, errs := make([]any, len(requests)), make([]error, len(requests))
 	inParallel(len(requests), func(i int) {
 		r := requests[i]
@@ -84,8 +83,8 @@ func (c *collection) queryEachItem(ctx context.Context, name string, lists map[s
 }
 
 // itemRequestsOf returns the items of all lists, and the failure of each pod without a usable list. source names the request that
-// gave the lists. If there are more than maxItemRequests items, all pods fail.
-func itemRequestsOf(lists map[string]ask.Answer[any], source string) (requests []itemRequest, failed map[string]ask.Answer[answer]) {
+// gave the lists. If there are more than maxRequests items, all pods fail.
+func itemRequestsOf(lists map[string]ask.Answer[any], source string, maxRequests int) (requests []itemRequest, failed map[string]ask.Answer[answer]) {
 	failed = map[string]ask.Answer[answer]{}
 	for pod, list := range lists {
 		if list.Value == nil {
@@ -99,10 +98,10 @@ func itemRequestsOf(lists map[string]ask.Answer[any], source string) (requests [
 		}
 		requests = append(requests, items...)
 	}
-	if len(requests) <= maxItemRequests {
+	if len(requests) <= maxRequests {
 		return requests, failed
 	}
-	tooMany := fmt.Sprintf("more.%s.raw gives %d items for all pods, want at most %d", source, len(requests), maxItemRequests)
+	tooMany := fmt.Sprintf("more.%s.raw gives %d items for all pods, want at most %d", source, len(requests), maxRequests)
 	for pod := range lists {
 		failed[pod] = ask.Answer[answer]{Failure: tooMany}
 	}
@@ -114,9 +113,6 @@ func itemsOf(value any, pod string) ([]itemRequest, error) {
 	list, is := value.([]any)
 	if !is {
 		return nil, errors.New("gives no list; want one such as [.items[].name]")
-	}
-	if len(list) > maxItems {
-		return nil, fmt.Errorf("gives %d items, want at most %d", len(list), maxItems)
 	}
 	requests := make([]itemRequest, len(list))
 	for i, item := range list {

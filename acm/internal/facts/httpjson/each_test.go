@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"k8s.io/utils/clock"
 
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 	"assent.dev/assent/test/wait"
 )
 
@@ -44,15 +47,35 @@ func TestEach(t *testing.T) {
 			rawOf(t, `{"more": {"a": {"path": "/", "raw": "[$pod]"}, "b": {"each": "a", "path": "/{item}", "raw": "."}}}`, echo))
 	})
 	t.Run("limit", func(t *testing.T) {
-		_, err := itemsOf(repeated(maxItems), "")
-		require.NoError(t, err)
-		require.Contains(t, each(fmt.Sprintf("[range(%d)]", maxItems+1)), "gives 101 items, want at most 100")
+		list := any(repeated(maxItemRequests))
+		requests, failed := itemRequestsOf(map[string]ask.Answer[any]{"": {Value: &list}}, "a", maxItemRequests)
+		require.Len(t, requests, maxItemRequests)
+		require.Empty(t, failed)
+		require.Contains(t, each(fmt.Sprintf("[range(%d)]", maxItemRequests+1)), "gives 1001 items for all pods, want at most 1000")
+	})
+	t.Run("limit for shards", func(t *testing.T) {
+		server := httptest.NewServer(http.HandlerFunc(echo))
+		defer server.Close()
+		pods := facts.NewStore(nil).Apply(facts.Changes{Pods: map[string]*facts.Pod{"db-0": podAt(t, server.URL)}})
+		collectItems := func(items int) *facts.Facts {
+			c := Kind("")(db, settings(t, fmt.Sprintf(`{"pod": {"path": "/", "member": "{healthy: true}"}, "more": {"a": {"path": "/", "raw": "[range(%d)]"},
+				"b": {"each": "a", "path": "/{item}", "shards": "{($item | tostring): {replicas: [$pod], in_sync: [$pod]}}"}}}`, items)))
+			defer c.Close()
+			attempt := &listing.Attempt{Lister: listing.NewLister(), Clock: clock.RealClock{}}
+			f, err := c.Collect(attempt.Begin(ask.WithTimeout(t.Context(), ask.MaxTimeout)), pods, time.Unix(1, 0))
+			require.NoError(t, err)
+			return f
+		}
+		require.Len(t, collectItems(maxShardRequests).Shards, maxShardRequests)
+		tooMany := collectItems(maxShardRequests + 1)
+		require.Nil(t, tooMany.Shards)
+		require.Contains(t, fmt.Sprint(tooMany.Raw), "gives 10001 items for all pods, want at most 10000")
 	})
 	t.Run("limit for all pods", func(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(echo))
 		defer server.Close()
 		pods := map[string]*facts.Pod{}
-		for i := range maxItemRequests/maxItems + 1 {
+		for i := range maxItemRequests/100 + 1 {
 			pods[fmt.Sprint("db-", i)] = podAt(t, server.URL)
 		}
 		c := Kind("")(db, settings(t, `{"more": {"a": {"path": "/", "raw": "[range(100)]"}, "b": {"each": "a", "path": "/{item}", "raw": "."}}}`))

@@ -54,6 +54,9 @@ func (q Request) isPerPod() bool {
 	return q.Path != "" || strings.Contains(q.URL+string(q.Body), "{pod}")
 }
 
+// onlyListsShards reports whether no fact but the shards comes from the request.
+func (q Request) onlyListsShards() bool { return q.Raw.code == nil }
+
 func (m More) validate() error {
 	if len(m) > maxMore {
 		return fmt.Errorf("more: %d requests, want at most %d", len(m), maxMore)
@@ -125,7 +128,7 @@ func (c *collection) queryMore(ctx context.Context, name string) {
 	defer cancel()
 	lists := map[string]ask.Answer[any]{}
 	for pod, a := range answers {
-		c.shards.addAnswer(mappingCtx, q.Shards, pod, a)
+		c.shards.addAnswerLater(q.Shards, pod, a)
 		list := ask.Answer[any]{Refused: a.Refused, Failure: a.Failure}
 		if a.Value != nil {
 			if value, err := a.Value.applyMapping(mappingCtx, q.Raw); err != nil {
@@ -143,8 +146,16 @@ func (c *collection) queryMore(ctx context.Context, name string) {
 	}
 	var asked recovery.Group
 	for other, each := range c.settings.More {
-		if each.Each == name {
-			asked.Go(func() { c.queryEachItem(ctx, other, lists) })
+		switch {
+		case each.Each != name:
+		case each.onlyListsShards():
+			c.shards.listLater(func(ctx context.Context) { c.queryEachItem(ctx, other, lists, maxShardRequests) })
+		default:
+			asked.Go(func() {
+				ctx, cancel := ask.Within(ctx, eachTimeout)
+				defer cancel()
+				c.queryEachItem(ctx, other, lists, maxItemRequests)
+			})
 		}
 	}
 	asked.Wait()

@@ -23,7 +23,7 @@ func (c *collection) queryPods(ctx context.Context, q *PodRequest, raw, unknown 
 	defer cancel()
 	members := map[string]*facts.Member{}
 	for pod, a := range answers {
-		c.shards.addAnswer(ctx, q.Shards, pod, a)
+		c.shards.addAnswerLater(q.Shards, pod, a)
 		if a.Value == nil {
 			if q.Member.code == nil { // otherwise the member's Unknown has the reason
 				unknown[pod] = a.Refused + a.Failure

@@ -8,8 +8,10 @@ import (
 	"sync"
 
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/process/memory"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/bound"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 )
 
 // mergesShards reports whether the shards come from several answers.
@@ -47,6 +49,38 @@ type shardReports struct {
 	// down has Answer.Refused by pod, for the pods that are known not to serve. failures has the reasons why other answers are missing or unusable.
 	down     map[string]string
 	failures []string
+	queued   []func(context.Context)
+}
+
+// listLater queues work for listShards.
+func (r *shardReports) listLater(work func(context.Context)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.queued = append(r.queued, work)
+}
+
+// addAnswerLater queues addAnswer, if there is a mapping.
+func (r *shardReports) addAnswerLater(m Mapping, pod string, a ask.Answer[answer]) {
+	if m.code != nil {
+		r.listLater(func(ctx context.Context) { r.addAnswer(ctx, m, pod, a) })
+	}
+}
+
+// listShards does the work whose cost grows with the number of shards, and returns what mergeAll does.
+func (r *shardReports) listShards(ctx context.Context, members map[string]*facts.Member, unknown map[string]any) map[string]*facts.Shard {
+	err := listing.Run(ctx, func(ctx context.Context) error {
+		for _, work := range r.queued {
+			work(ctx)
+		}
+		if len(r.failures) > 0 {
+			return cmp.Or(ctx.Err(), memory.AllowanceOf(ctx).Refusal())
+		}
+		return nil
+	})
+	if errors.Is(err, listing.ErrSkipped) {
+		r.failures = append(r.failures, err.Error())
+	}
+	return r.mergeAll(members, unknown)
 }
 
 // addAnswer records the shards in one answer, or why there is no answer. It does nothing without a mapping.

@@ -183,7 +183,7 @@ func (p *replay) answerRequest(address *url.URL, requestBody []byte, _ func() (i
 			if pod == "" {
 				return normalizeURL(fill(a.URL)) == normalizeURL(address.String())
 			}
-			return a.Pod == answerPod && normalizeURL(fill(a.Path)) == path && (anyPort || strconv.Itoa(a.Port) == address.Port())
+			return a.Pod == answerPod && answersPath(normalizeURL(fill(a.Path)), path) && (anyPort || strconv.Itoa(a.Port) == address.Port())
 		}
 	}
 	// A pod's own port may have come from an annotation, so a port only chooses between two answers.
@@ -209,6 +209,13 @@ func (p *replay) answerRequest(address *url.URL, requestBody []byte, _ func() (i
 		return 0, nil, errors.New("not recorded")
 	}
 	return p.Answers[at].toResponse()
+}
+
+// answersPath reports whether an answer to the recorded path fits the requested one. It also does if the request only adds the size of
+// a page: recordings for the bundle nats were made without one.
+func answersPath(recorded, requested string) bool {
+	size, addsSize := strings.CutPrefix(requested, recorded+"&limit=")
+	return recorded == requested || (addsSize && strings.Trim(size, "0123456789") == "")
 }
 
 // addMissing records a request that the recording has no answer to. pod is empty if the address is no pod's.

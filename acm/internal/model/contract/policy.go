@@ -101,6 +101,8 @@ type Facts interface {
 	Configure(Manifest)
 	// Refresh makes the application's collectors collect at once.
 	Refresh()
+	// KeepFresh makes costly collectors collect often until that time, because a step waits. The zero time lets them rest.
+	KeepFresh(until time.Time)
 	// Recent returns the last changes, oldest first.
 	Recent() []facts.Change
 }

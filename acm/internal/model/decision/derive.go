@@ -260,7 +260,7 @@ func (d *derivation) targetInput() Target {
 	if d.step.Type == ScaleIn {
 		t.Zones = d.targetZones(p)
 	}
-	t.Peers = namesWithout(d.peers, d.step.Pod)
+	t.Peers = d.targetPeers()
 	if d.snapshot.Members() != nil {
 		t.Others = &Others{
 			Lagging: namesWithout(d.View.lagging, d.step.Pod),
@@ -271,6 +271,19 @@ func (d *derivation) targetInput() Target {
 		t.Leaders, t.Shards = d.targetLeadersAndShards()
 	}
 	return t
+}
+
+// maxNamedPeers is up to how many peers the input names all. Each line of the decision log has them.
+// No collector reads a database with more members.
+const maxNamedPeers = 2000
+
+// targetPeers returns input.target.peers.
+func (d *derivation) targetPeers() Names {
+	peers := namesWithout(d.peers, d.step.Pod)
+	if peers.Count > len(peers.Examples) && peers.Count <= maxNamedPeers {
+		peers.All = removeSorted(slices.Clone(d.peers), d.step.Pod)
+	}
+	return peers
 }
 
 // copyPodFacts copies the facts of an existing pod into the target.
@@ -334,8 +347,7 @@ func (d *derivation) totalsInput(quorum *TargetQuorum, leaders *TargetLeaders) T
 	}
 	if leaders != nil {
 		t.Leaders = &leaders.Leaders
-		names := namesOf(d.leaderlessShards())
-		t.Leaderless = &names
+		t.Leaderless = new(d.leaderlessShards())
 	}
 	return t
 }

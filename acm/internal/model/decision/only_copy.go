@@ -20,7 +20,7 @@ func (q *Question) LosesOnlyCopy() *SystemError {
 	if q.checkOption("guard", "data") == "unreplicated" {
 		return &SystemError{Code: CodeOnlyCopy, Message: loss + ", and its system replicates nothing"}
 	}
-	// Even if the list of shards is shortened, shards with only one copy are the first to stay; see worstShards.
+	// The list has a shard of every size; see firstShardOfEachKind.
 	for _, shard := range q.Target.Groups[facts.ByShard] {
 		if shard.Size == 1 {
 			return &SystemError{Code: CodeOnlyCopy, Message: fmt.Sprintf("%s, and no other pod has the shard %s", loss, shard.Name)}

@@ -257,6 +257,8 @@ type Others struct {
 type Names struct {
 	Count    int      `json:"count"`
 	Examples []string `json:"examples"`
+	// All is set only for Target.Peers, if Examples leaves some out. The facts have the pods of the other lists.
+	All []string `json:"all,omitempty"`
 }
 
 // Totals is input.totals. It describes the whole application, with the steps in flight counted as done.

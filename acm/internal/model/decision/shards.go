@@ -1,17 +1,10 @@
 package decision
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
 	"assent.dev/assent/acm/internal/model/facts"
-)
-
-// A target with more than maxListedShards shards gets two selections of shardsPerExtreme in its input; see worstShards.
-const (
-	maxListedShards  = 20
-	shardsPerExtreme = 10
 )
 
 // shardView sums up the shards of one snapshot, without the steps in flight.
@@ -22,9 +15,8 @@ type shardView struct {
 	unknownPods []string
 	// expected counts the shards that should have a leader, and up those whose leader is available.
 	expected, up int
-	leaderless   []string
-	// downWithCopy are the pods that have a copy of a shard, and are unavailable or unknown.
-	downWithCopy []string
+	// down are the pods that are unavailable or unknown.
+	down []string
 }
 
 // newShardView counts the shards without an available leader. It visits only the pods that are not available. previous may be nil.
@@ -38,21 +30,14 @@ func newShardView(s *facts.Snapshot, previous *shardView) *shardView {
 	} else {
 		v.unknownPods = podsKnownOnlyFromShards(s, v.Placement)
 	}
-	v.leaderless = slices.Clone(v.Headless())
-	count := func(pod string) {
-		v.leaderless = append(v.leaderless, v.Leads(pod)...)
-		if len(v.Holds(pod)) > 0 {
-			v.downWithCopy = append(v.downWithCopy, pod)
-		}
-	}
+	v.down = slices.Clone(v.unknownPods)
 	for pod := range s.Down().All() {
-		count(pod)
+		v.down = append(v.down, pod)
 	}
-	for _, pod := range v.unknownPods {
-		count(pod)
+	v.up = v.expected - len(v.Headless())
+	for _, pod := range v.down {
+		v.up -= len(v.Leads(pod))
 	}
-	slices.Sort(v.leaderless)
-	v.up = v.expected - len(v.leaderless)
 	return v
 }
 
@@ -96,18 +81,39 @@ func (d *derivation) isJoining(pod string) bool {
 	return found
 }
 
-// leaderlessShards returns the shards without a leader that is available and not going down, sorted.
-func (d *derivation) leaderlessShards() []string {
+// leaderlessShards returns the shards without a leader that is available and not going down.
+func (d *derivation) leaderlessShards() Names {
 	v := d.View.countedShards()
-	ids := slices.Clone(v.leaderless)
-	if d.outOfService {
-		ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(v.ledByDown(d.step.Pod), id) })
+	var shards shardTally
+	shards.addSorted(v.Headless())
+	for _, pod := range v.down {
+		stillLeads := d.isTargetOutOfService(pod) && v.ledByDown(pod) != nil
+		if !stillLeads {
+			shards.addSorted(v.Leads(pod))
+		}
 	}
 	for _, pod := range d.takenDown {
-		ids = append(ids, v.ledBy(pod)...)
+		shards.addSorted(v.ledBy(pod))
 	}
-	slices.Sort(ids)
-	return ids
+	return Names{Count: shards.count, Examples: facts.Examples(shards.first)}
+}
+
+// shardTally counts different shards, and keeps the first names.
+type shardTally struct {
+	count int
+	first facts.FirstNames
+}
+
+func (t *shardTally) addSorted(ids []string) {
+	t.count += len(ids)
+	t.first.AddSorted(ids)
+}
+
+func (t *shardTally) addClassIf(concerned bool, class *facts.Class) {
+	if concerned {
+		t.count += class.Count
+		t.first.AddSorted(class.FirstShards())
+	}
 }
 
 // targetLeadersAndShards returns input.target.leaders and input.target.shards.
@@ -129,128 +135,73 @@ func (d *derivation) targetLeadersAndShards() (*TargetLeaders, *TargetShards) {
 	if d.step.TakesDown() {
 		l.UpAfter -= led
 	}
-	return l, d.targetShards(v)
+	return l, d.targetShards()
 }
 
-// targetShards returns the step's effect on each shard that the target has a copy of.
-func (d *derivation) targetShards(v *shardView) *TargetShards {
+// targetShards returns the step's effect on the shards that the target has a copy of. It visits each placement class once.
+func (d *derivation) targetShards() *TargetShards {
 	pod := d.step.Pod
-	ids := v.Holds(pod)
-	t := &TargetShards{Count: len(ids)}
-	for _, effect := range [...]*ShardEffect{&t.Behind, &t.BelowMin, &t.LastCopy, &t.OthersBehind, &t.Unsatisfiable} {
-		effect.Examples = []ShardExample{} // an empty list is not null in JSON
-	}
+	t := &TargetShards{}
+	var behind, unsatisfiable, belowMin, lastCopy, othersBehind shardTally
 	peers := map[string]bool{}
-	for _, id := range ids {
-		shard := d.snapshot.Shards().Get(id)
-		inSync := slices.Contains(shard.InSync, pod)
-		ex := ShardExample{Shard: id, InSync: len(shard.InSync), MinInSync: shard.MinInSync, After: d.inSyncAfter(shard), Replicas: len(shard.Replicas)}
-		fallsBelowMin := inSync && ex.After > 0 && ex.After < shard.MinInSync
-		tooFewReplicas := ex.Replicas < ex.MinInSync || (fallsBelowMin && ex.Replicas == ex.MinInSync)
-		t.Behind.countIf(!inSync, ex)
-		t.Unsatisfiable.countIf(tooFewReplicas, ex)
-		t.BelowMin.countIf(fallsBelowMin && ex.Replicas > ex.MinInSync, ex)
-		t.LastCopy.countIf(inSync && ex.After == 0 && ex.Replicas > 1, ex)
-		t.OthersBehind.countIf(inSync && otherCopyIsBehind(shard, pod), ex)
-		if shard.Leader == pod {
-			t.Leading++
-			for _, replica := range shard.Replicas {
-				if _, waits := slices.BinarySearch(d.peers, replica); waits && replica != d.step.Pod {
-					peers[replica] = true
-				}
+	for _, class := range d.snapshot.Classes().OfPod(pod) {
+		inSync := slices.Contains(class.InSync, pod)
+		after := d.inSyncAfter(class.InSync)
+		replicas := len(class.Replicas)
+		fallsBelowMin := inSync && after > 0 && after < class.MinInSync
+		tooFewReplicas := replicas < class.MinInSync || (fallsBelowMin && replicas == class.MinInSync)
+		behind.addClassIf(!inSync, class)
+		unsatisfiable.addClassIf(tooFewReplicas, class)
+		belowMin.addClassIf(fallsBelowMin && replicas > class.MinInSync, class)
+		lastCopy.addClassIf(inSync && after == 0 && replicas > 1, class)
+		othersBehind.addClassIf(inSync && otherCopyIsBehind(class, pod), class)
+		t.Count += class.Count
+		led := class.LedBy(pod)
+		if led == 0 {
+			continue
+		}
+		t.Leading += led
+		for _, replica := range class.Replicas {
+			if _, waits := slices.BinarySearch(d.peers, replica); waits && replica != pod {
+				peers[replica] = true
 			}
 		}
 	}
+	t.Behind = d.effectOn(behind)
+	t.Unsatisfiable = d.effectOn(unsatisfiable)
+	t.BelowMin = d.effectOn(belowMin)
+	t.LastCopy = d.effectOn(lastCopy)
+	t.OthersBehind = d.effectOn(othersBehind)
 	t.Peers = namesOf(slices.Sorted(maps.Keys(peers)))
 	return t
 }
 
-// otherCopyIsBehind reports whether a replica of the shard on another pod is not in sync.
-func otherCopyIsBehind(shard *facts.Shard, pod string) bool {
-	return slices.ContainsFunc(shard.Replicas, func(replica string) bool {
-		return replica != pod && !slices.Contains(shard.InSync, replica)
+// otherCopyIsBehind reports whether a replica on another pod is not in sync.
+func otherCopyIsBehind(class *facts.Class, pod string) bool {
+	return slices.ContainsFunc(class.Replicas, func(replica string) bool {
+		return replica != pod && !slices.Contains(class.InSync, replica)
 	})
 }
 
-// countIf counts the shard if it is concerned, and keeps the first ones as examples.
-func (e *ShardEffect) countIf(concerned bool, example ShardExample) {
-	if !concerned {
-		return
+// effectOn returns the count of the shards, and the numbers of the first ones.
+func (d *derivation) effectOn(shards shardTally) ShardEffect {
+	effect := ShardEffect{Count: shards.count, Examples: []ShardExample{}} // an empty list is not null in JSON
+	for _, id := range facts.Examples(shards.first) {
+		shard := d.snapshot.Shards().Get(id)
+		effect.Examples = append(effect.Examples, ShardExample{
+			Shard: id, InSync: len(shard.InSync), MinInSync: shard.MinInSync, After: d.inSyncAfter(shard.InSync), Replicas: len(shard.Replicas),
+		})
 	}
-	e.Count++
-	if len(e.Examples) < facts.MaxExamples {
-		e.Examples = append(e.Examples, example)
-	}
+	return effect
 }
 
-// inSyncAfter counts the shard's in-sync copies on pods that stay up. The target counts only if the step adds it.
-func (d *derivation) inSyncAfter(shard *facts.Shard) int {
+// inSyncAfter counts the in-sync copies on pods that stay up. The target counts only if the step adds it.
+func (d *derivation) inSyncAfter(inSync []string) int {
 	n := 0
-	for _, pod := range shard.InSync {
+	for _, pod := range inSync {
 		if d.staysUp(pod) && (pod != d.step.Pod || d.step.Joins()) {
 			n++
 		}
 	}
 	return n
-}
-
-// shardMemberships returns a Membership for each shard that the target has a copy of.
-// Above maxListedShards, it returns only the worst ones.
-func (d *derivation) shardMemberships() []Membership {
-	v := d.View.countedShards()
-	disturbed := d.disturbedShards(v)
-	all := make([]Membership, 0, len(v.Holds(d.step.Pod)))
-	for _, id := range v.Holds(d.step.Pod) {
-		m := Membership{Name: id}
-		var down []string
-		for _, pod := range d.snapshot.Shards().Get(id).Replicas {
-			if d.isJoining(pod) {
-				continue
-			}
-			m.Size++
-			if pod != d.step.Pod && !d.staysUp(pod) {
-				down = append(down, pod)
-			}
-		}
-		slices.Sort(down)
-		m.OthersDown, m.Others = len(down), facts.Examples(down)
-		otherShards := removeSorted(slices.Clone(disturbed), id)
-		m.OtherGroupsDown, m.OtherGroups = len(otherShards), facts.Examples(otherShards)
-		all = append(all, m)
-	}
-	if len(all) <= maxListedShards {
-		return all
-	}
-	return worstShards(all)
-}
-
-// disturbedShards returns the shards with a copy on another pod that is down or going down, sorted.
-func (d *derivation) disturbedShards(v *shardView) []string {
-	set := map[string]bool{}
-	for _, pod := range slices.Concat(v.downWithCopy, d.takenDown) {
-		if pod == d.step.Pod || d.isJoining(pod) {
-			continue
-		}
-		for _, id := range v.Holds(pod) {
-			set[id] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(set))
-}
-
-// worstShards returns the shards with the most other copies down, and those with the fewest copies left, sorted by name.
-// Of shards with equally many copies left, the smaller comes first. So a shard with only one copy is not cut for one whose other copies are down.
-func worstShards(all []Membership) []Membership {
-	pick := map[string]Membership{}
-	pickFirstBy := func(order func(a, b Membership) int) {
-		slices.SortFunc(all, func(a, b Membership) int { return cmp.Or(order(a, b), cmp.Compare(a.Name, b.Name)) })
-		for _, m := range all[:shardsPerExtreme] {
-			pick[m.Name] = m
-		}
-	}
-	pickFirstBy(func(a, b Membership) int { return cmp.Compare(b.OthersDown, a.OthersDown) })
-	pickFirstBy(func(a, b Membership) int {
-		return cmp.Or(cmp.Compare(a.Size-a.OthersDown, b.Size-b.OthersDown), cmp.Compare(a.Size, b.Size))
-	})
-	return slices.SortedFunc(maps.Values(pick), func(a, b Membership) int { return cmp.Compare(a.Name, b.Name) })
 }

@@ -44,11 +44,10 @@ func TestAViewOfShardsIsTheSameWhateverItWasMadeFrom(t *testing.T) {
 				continue
 			}
 			borrowed, fresh := view.countedShards(), NewView(s, nil).countedShards()
-			slices.Sort(borrowed.downWithCopy)
-			slices.Sort(fresh.downWithCopy)
+			slices.Sort(borrowed.down)
+			slices.Sort(fresh.down)
 			require.Equal(t, fresh.unknownPods, borrowed.unknownPods)
-			require.Equal(t, fresh.downWithCopy, borrowed.downWithCopy)
-			require.Equal(t, fresh.leaderless, borrowed.leaderless)
+			require.Equal(t, fresh.down, borrowed.down)
 			require.Equal(t, fresh.up, borrowed.up)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"sync"
 )
 
 // Facts is the result of one collection. The store takes ownership of the rows, so the caller must not change them afterwards.
@@ -20,6 +21,8 @@ type Facts struct {
 	Election *Election
 	// Raw is decoded JSON. It is nil if there is none (with Replace) or it is unchanged. Nulls in it count as unknown; see Known.
 	Raw any
+	// WarmingUp is true if a member is behind, and the collector has not watched it long enough to tell whether it keeps up.
+	WarmingUp bool
 }
 
 // section is everything one collector has contributed. Nil tables are unknown. Immutable.
@@ -173,6 +176,9 @@ func mergeSections(s *Snapshot) {
 	}
 	if joined {
 		s.placement = oldPlacement.withChangedShards(s.shards, changedRows(oldShards, s.shards))
+	}
+	if shards := s.shards; shards != oldShards {
+		s.classes = sync.OnceValue(func() *Classes { return groupIntoClasses(shards) })
 	}
 }
 

@@ -11,13 +11,15 @@ import (
 
 // Snapshot is one immutable state of all facts of one application. The zero value is not useful: get one from a Store or FromJSON.
 type Snapshot struct {
-	number     uint64
-	content    uint64
-	pods       *Table[Pod]
-	nodes      *Table[Node]
-	members    *Table[Member]
-	shards     *Table[Shard]
-	placement  *Placement
+	number    uint64
+	content   uint64
+	pods      *Table[Pod]
+	nodes     *Table[Node]
+	members   *Table[Member]
+	shards    *Table[Shard]
+	placement *Placement
+	// classes groups the shards on its first call. Snapshots with the same shards share it.
+	classes    func() *Classes
 	election   *Election
 	collectors map[string]*Source
 	raw        map[string]any
@@ -38,8 +40,19 @@ type Snapshot struct {
 // Source is a collector's status. Policies see only Collector.
 type Source struct {
 	Collector
+	Pace Pace
 	// facts are what the collector has contributed. They are nil until its first delivery.
 	facts *section
+}
+
+// Pace says why a collector's facts may be late, although it works.
+type Pace struct {
+	// Costly is true if listing the shards costs so much that the collector rests between two collections.
+	Costly bool
+	// Took is how long the newest costly collection took, in seconds. Its facts were that old when they arrived.
+	Took float64
+	// WarmingUp is as in Facts.
+	WarmingUp bool
 }
 
 // Delivered reports whether the collector has ever published facts.
@@ -70,6 +83,14 @@ func (s *Snapshot) Shards() *Table[Shard] { return s.shards }
 
 // Placement returns the shards indexed by pod, or nil if the shards are unknown.
 func (s *Snapshot) Placement() *Placement { return s.placement }
+
+// Classes returns the shards grouped by their placement, or nil if the shards are unknown.
+func (s *Snapshot) Classes() *Classes {
+	if s.shards == nil {
+		return nil
+	}
+	return s.classes()
+}
 
 // Down returns the pods that are not available, including those that no set wants anymore.
 func (s *Snapshot) Down() *Table[Pod] { return s.down }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"k8s.io/utils/ptr"
 )
 
 // Range is the closed range First..Last of pod indices.
@@ -74,6 +76,8 @@ type Changes struct {
 	Reports []Report
 	// Forget names collectors that no longer run. Their facts become unknown.
 	Forget []string
+	// Listing names collectors that are in the middle of a slow listing.
+	Listing []string
 }
 
 // Report is the result of one attempt to collect.
@@ -86,6 +90,7 @@ type Report struct {
 	AsOf float64
 	// Facts are nil if the attempt brought none. The previous facts then stay, and age.
 	Facts *Facts
+	Pace  Pace
 }
 
 // Store keeps the newest snapshot of one application.
@@ -191,9 +196,9 @@ func sameFacts(a, b *section) bool {
 	return a.members == b.members && a.shards == b.shards && a.election == b.election && reflect.DeepEqual(a.raw, b.raw)
 }
 
-// applyReports stores the collectors' reports, and drops the collectors in Forget. It returns false if the changes have neither.
+// applyReports stores the collectors' reports, and drops the collectors in Forget. It returns false if the changes are about no collector.
 func (s *Snapshot) applyReports(c Changes) bool {
-	if len(c.Reports)+len(c.Forget) == 0 {
+	if len(c.Reports)+len(c.Forget)+len(c.Listing) == 0 {
 		return false
 	}
 	s.collectors = maps.Clone(s.collectors)
@@ -201,8 +206,13 @@ func (s *Snapshot) applyReports(c Changes) bool {
 	for _, name := range c.Forget {
 		delete(s.collectors, name)
 	}
+	for _, name := range c.Listing {
+		next := ptr.Deref(s.collectors[name], Source{})
+		next.Pace.Costly = true
+		s.collectors[name] = &next
+	}
 	for _, r := range c.Reports {
-		next := &Source{Collector: Collector{OK: r.OK, Error: r.Error, AsOf: r.AsOf}}
+		next := &Source{Collector: Collector{OK: r.OK, Error: r.Error, AsOf: r.AsOf}, Pace: r.Pace}
 		if was := s.collectors[r.Collector]; was != nil {
 			next.facts = was.facts
 			// Facts from the future were stamped before the clock was set back.
@@ -249,5 +259,13 @@ func (s *Snapshot) WithoutMembers() *Snapshot {
 		}
 	}
 	mergeSections(&next)
+	return &next
+}
+
+// WithoutShards returns the snapshot with its shards unknown.
+func (s *Snapshot) WithoutShards() *Snapshot {
+	next := *s
+	next.shards = nil
+	next.placement = nil
 	return &next
 }

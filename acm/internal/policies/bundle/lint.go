@@ -75,6 +75,7 @@ func (l *linter) checkForStatus() {
 	l.checkListedCodes()
 	l.checkTeamRules()
 	l.checkInputKeys(used)
+	l.checkCutLists(used)
 	for _, m := range l.written {
 		l.checkWeekdays(m)
 		l.checkMessageArguments(m)

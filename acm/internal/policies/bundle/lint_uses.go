@@ -42,6 +42,8 @@ type usage struct {
 	// reads are all parts that the rules read.
 	reads []ast.Ref
 	uses  []use
+	// everyDomains are the parts whose entries `every` visits.
+	everyDomains []ast.Ref
 }
 
 // typeWords names Rego's types in messages.
@@ -64,9 +66,14 @@ func (u *usage) addRule(t *tracer) {
 	})
 	ast.WalkExprs(t.rule, func(e *ast.Expr) bool {
 		term, standsAlone := e.Terms.(*ast.Term)
+		every, isEvery := e.Terms.(*ast.Every)
 		builtin := ast.BuiltinMap[operatorName(e)]
 		switch {
 		case len(e.With) > 0:
+		case isEvery:
+			if domain := t.originOf(every.Domain).ref; domain != nil {
+				u.everyDomains = append(u.everyDomains, domain)
+			}
 		case standsAlone:
 			u.addUse(use{at: e.Location, kind: asCondition, value: t.originOf(term)})
 		case builtin != nil:

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/operator/api/connection"
 )
 
@@ -55,20 +57,26 @@ type Manifest struct {
 type Collector struct {
 	// MaxAge is how old its facts may be before an available pod's step is deferred as facts.stale. Positive.
 	MaxAge time.Duration
-	// Timeout and Interval are 0 for the defaults.
-	Timeout, Interval time.Duration
+	// Timeout, Interval and MaxLag are 0 for the defaults.
+	Timeout, Interval, MaxLag time.Duration
 	// Port is where the application answers; 0 means the collector's own default.
 	Port int
 	// Settings are the collector's own, as decoded JSON; nil when there are none.
 	Settings map[string]any
 }
 
-// Given returns the settings as the collector gets them: with the port, if there is one.
+// Given returns the settings as the collector gets them: with the port and max_lag_seconds, if they are set.
 func (c Collector) Given() map[string]any {
-	if c.Port == 0 {
+	if c.Port == 0 && c.MaxLag == 0 {
 		return c.Settings
 	}
-	given := map[string]any{"port": c.Port}
+	given := map[string]any{}
+	if c.Port != 0 {
+		given["port"] = c.Port
+	}
+	if c.MaxLag != 0 {
+		given[collectorapi.MaxLagSetting] = c.MaxLag
+	}
 	maps.Copy(given, c.Settings)
 	return given
 }
@@ -103,12 +111,17 @@ type assentMetadata struct {
 
 type collectorFile struct {
 	// MaxAgeSeconds is how old the facts may be, at most 86400. Older facts defer a step with facts.stale. Required.
+	// The time of a costly listing of shards comes on top.
 	MaxAgeSeconds *float64 `json:"max_age_seconds"`
 	// TimeoutSeconds is how long a server may take to answer, from 1 to 10. Default: 1. Not for kubernetes and objects.
+	// Listing the shards may take 30 times as long.
 	TimeoutSeconds *float64 `json:"timeout_seconds"`
 	// IntervalSeconds is the time between the beginnings of two collections, from 1 to 60. Default: 1. Not for kubernetes and objects.
 	// With this key or timeout_seconds, max_age_seconds must be at least the interval plus twice the timeout.
 	IntervalSeconds *float64 `json:"interval_seconds"`
+	// MaxLagSeconds is how far a member may be behind and count as caught up, from 2 to 60: it must have what its leader had that long ago.
+	// Default: 3, and 15 for rabbitmq. It is for the collectors of etcd, MySQL replication, Patroni, PostgreSQL, RabbitMQ, Redis and ZooKeeper.
+	MaxLagSeconds *float64 `json:"max_lag_seconds"`
 	// Port is where the pods answer. Default: the collector's own.
 	Port int `json:"port"`
 	// Settings are passed to the collector.
@@ -171,7 +184,7 @@ func manifestProblem(file string, raw []byte, err error) Problem {
 		key := strings.TrimPrefix(p.Message, "unknown field ")
 		p.Line = lineAt(raw, int64(bytes.Index(raw, []byte(key))))
 		p.Message = "unknown key " + key + "; known: revision, roots, rego_version, metadata.assent.{contract, collectors.<name>.{max_age_seconds, port, settings, " +
-			"timeout_seconds, interval_seconds}, groups.<name>.labels, connection.{images, signs, unless, cluster, ports, logins, tls, image_ca, needs_login, caveats}}"
+			"timeout_seconds, interval_seconds, max_lag_seconds}, groups.<name>.labels, connection.{images, signs, unless, cluster, ports, logins, tls, image_ca, needs_login, caveats}}"
 	}
 	return p
 }
@@ -269,11 +282,12 @@ func (a assentMetadata) checkCollectors(into map[string]Collector) (texts []stri
 		case c.Port < 0 || c.Port > 65535:
 			texts = append(texts, fmt.Sprintf("%s.port: %d, want 1 to 65535", field, c.Port))
 		}
-		if why := c.checkTiming(name); why != "" {
+		if why := cmp.Or(c.checkTiming(name), c.checkMaxLag(name)); why != "" {
 			texts = append(texts, field+"."+why)
 		}
 		into[name] = Collector{
 			MaxAge: durationOf(c.MaxAgeSeconds), Timeout: durationOf(c.TimeoutSeconds), Interval: durationOf(c.IntervalSeconds), Port: c.Port, Settings: c.Settings,
+			MaxLag: durationOf(c.MaxLagSeconds),
 		}
 		if why := checkSettings(kind, into[name]); why != "" {
 			texts = append(texts, field+".settings: "+why)

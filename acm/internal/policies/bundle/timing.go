@@ -2,6 +2,8 @@ package bundle
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/utils/ptr"
@@ -35,6 +37,30 @@ func (c collectorFile) checkTiming(collector string) string {
 	case *c.MaxAgeSeconds < neededAge:
 		return fmt.Sprintf("max_age_seconds: %v, want at least %v: interval_seconds (%v) plus twice timeout_seconds (%v). Otherwise facts go stale between two collections",
 			*c.MaxAgeSeconds, neededAge, interval, timeout)
+	}
+	return ""
+}
+
+// leastMaxLag leaves room for two collections, and greatestMaxLag bounds how long a new collector may watch before it decides.
+const (
+	leastMaxLag    = 2 * time.Second
+	greatestMaxLag = time.Minute
+)
+
+// comparingPositions are the collectors that read max_lag_seconds.
+var comparingPositions = []string{
+	"etcd", "mysql-replication", "patroni", "postgresql", "rabbitmq", "redis", "redis-cluster", "redis-replication", "zookeeper",
+}
+
+// checkMaxLag returns what is wrong with max_lag_seconds, beginning with the key; empty if nothing is.
+func (c collectorFile) checkMaxLag(collector string) string {
+	switch {
+	case c.MaxLagSeconds == nil:
+		return ""
+	case !slices.Contains(comparingPositions, collector):
+		return "max_lag_seconds: this collector compares no positions; remove the key, which is for: " + strings.Join(comparingPositions, ", ")
+	case *c.MaxLagSeconds < leastMaxLag.Seconds() || *c.MaxLagSeconds > greatestMaxLag.Seconds():
+		return fmt.Sprintf("max_lag_seconds: %v, want %v to %v", *c.MaxLagSeconds, leastMaxLag.Seconds(), greatestMaxLag.Seconds())
 	}
 	return ""
 }

@@ -13,7 +13,7 @@ import (
 
 func init() {
 	registerReusing(reflect.TypeFor[*decision.Options](), encodeOptions)
-	reuseEmptyTerm(func(n *decision.Names) bool { return n.Count == 0 && len(n.Examples) == 0 })
+	reuseEmptyTerm(func(n *decision.Names) bool { return n.Count == 0 && len(n.Examples)+len(n.All) == 0 })
 	reuseEmptyTerm(func(e *decision.ShardEffect) bool { return e.Count == 0 && len(e.Examples) == 0 })
 	reuseLastTerm[decision.TargetQuorum]()
 	reuseLastTerm[decision.Quorum]()

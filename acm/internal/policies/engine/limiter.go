@@ -14,6 +14,14 @@ import (
 // wallClockFactor times the CPU limit bounds an evaluation in wall-clock time, for a busy machine.
 const wallClockFactor = 20
 
+// A rule that visits shards or placement classes needs time in proportion to their number, which its author does not choose.
+const (
+	// rowsPerCPULimit is for how many of them an evaluation gets its CPU limit once more.
+	rowsPerCPULimit = 500
+	// MaxCPUFactor times the CPU limit is the most that an evaluation gets so.
+	MaxCPUFactor = 10
+)
+
 // system is the real clock. Evaluations take real time, even when the rest of the ACM has a fake clock.
 var system = clock.RealClock{}
 
@@ -25,7 +33,8 @@ type limiter struct {
 	caller  context.Context //nolint:containedctx // lives for one evaluation
 	began   time.Time
 	stopped atomic.Bool
-	maxCPU  time.Duration
+	// maxCPU begins as usualCPU, and grows in allowForRows.
+	usualCPU, maxCPU time.Duration
 	// used returns the CPU time of the calling thread. before is its value at the start.
 	used   func() time.Duration
 	before time.Duration
@@ -43,7 +52,7 @@ type limiter struct {
 // startLimiter locks the thread and begins to count its CPU time. The heap may grow by heap bytes. The same goroutine must call close.
 func startLimiter(ctx context.Context, maxCPU time.Duration, used func() time.Duration, heap uint64) *limiter {
 	runtime.LockOSThread()
-	l := &limiter{caller: ctx, began: system.Now(), maxCPU: maxCPU, used: used, before: used(), ended: make(chan struct{})}
+	l := &limiter{caller: ctx, began: system.Now(), usualCPU: maxCPU, maxCPU: maxCPU, used: used, before: used(), ended: make(chan struct{})}
 	l.timer = system.AfterFunc(min(maxCPU, memory.Interval), func() {
 		l.due.Store(true)
 		if l.watched.Swap(true) {
@@ -55,6 +64,14 @@ func startLimiter(ctx context.Context, maxCPU time.Duration, used func() time.Du
 		}
 	})
 	return l
+}
+
+// allowForRows raises the limit for an evaluation that has read so many shards or placement classes at once. l may be nil.
+func (l *limiter) allowForRows(rows int) {
+	if l != nil {
+		factor := min(1+rows/rowsPerCPULimit, MaxCPUFactor)
+		l.maxCPU = max(l.maxCPU, time.Duration(factor)*l.usualCPU)
+	}
 }
 
 // close stops the measuring and unlocks the thread.

@@ -249,7 +249,7 @@ func (p *Policy) runQuery(ctx context.Context, query *rego.PreparedEvalQuery, in
 	defer limits.close()
 	opts := append([]rego.EvalOption{
 		rego.EvalParsedInput(input),
-		rego.EvalTransaction(transaction{facts: seen, reads: contract.ReadsOf(ctx)}),
+		rego.EvalTransaction(transaction{facts: seen, reads: contract.ReadsOf(ctx), limits: limits}),
 		rego.EvalExternalCancel(limits),
 		rego.EvalMetrics(metrics.NoOp()),
 	}, more...)

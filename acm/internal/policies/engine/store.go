@@ -33,6 +33,8 @@ type source interface {
 type transaction struct {
 	facts source
 	reads *contract.Reads
+	// limits is nil outside an evaluation.
+	limits *limiter
 }
 
 // ID returns a constant: the store keeps no state by transaction.
@@ -56,6 +58,7 @@ func (s *store) Read(_ context.Context, txn storage.Transaction, path storage.Pa
 		if t.facts != nil {
 			found = t.facts.readFact(path[1:])
 			t.recordRead(path[1:], found)
+			t.limits.allowForRows(shardRowsIn(path[1:], found))
 		}
 	default:
 		found = termAt(s.data, path)

@@ -18,6 +18,7 @@ type view struct {
 	shards      *rows[facts.Shard]
 	unavailable *rows[facts.Unavailable]
 	groups      map[string]*rows[facts.Group]
+	placement   *placementTerms
 
 	// raw is encoded once, and only if a rule reads all raw facts of a collector.
 	rawOnce sync.Once
@@ -37,6 +38,10 @@ func newView(s *facts.Snapshot, was *view) *view {
 		shards:      nextRows(was.shards, s.Shards()),
 		unavailable: nextRows(was.unavailable, s.Index().Unavailable),
 		groups:      map[string]*rows[facts.Group]{},
+	}
+	v.placement = was.placement
+	if was.placement == nil || was.shards != v.shards {
+		v.placement = &placementTerms{}
 	}
 	for grouping, table := range s.Index().Groups {
 		v.groups[grouping] = nextRows(was.groups[grouping], table)
@@ -147,6 +152,10 @@ func (v *view) readIndex(path []string) *ast.Term {
 		return termAt(ast.InternedTerm(v.snapshot.Index().Pods), tail)
 	case "unavailable":
 		return readRows(v.unavailable, tail)
+	case placementKey:
+		if len(tail) > 0 {
+			return termAt(v.placement.termOfPod(v.snapshot, tail[0]), tail[1:])
+		}
 	case "groups":
 		if len(tail) == 0 {
 			return v.groupsTerm()

@@ -44,6 +44,7 @@ var unrecorded = map[string]string{
 	"etcd.registered.*.started: boolean":    `"started": len(m.GetClientURLs()) > 0`,
 	"galera.members.*.refuses: boolean":     `raw["refuses"] = true`,
 	"galera.troubles.*: string":             `lastErrors[pod] = m.agentReport.LastError`,
+	"patroni.members.*.keeps_up: boolean":   `entry["keeps_up"] = true`,
 	"postgresql.slots.*: string":            `slots[pod] = s.Source.Slot`,
 	"redis-cluster.irreplaceable.*: string": `irreplaceable = append(irreplaceable, s.Leader)`,
 	"redis-cluster.volatile.*: string":      `volatile = append(volatile, t.pod)`,

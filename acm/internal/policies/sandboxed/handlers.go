@@ -177,7 +177,7 @@ func (c *compiledCache) serveRules(call *sandbox.Call, raw json.RawMessage) (any
 		return nil, err
 	}
 	// The engine stops an evaluation at its CPU limit, where it can. The extra time is for the garbage collector.
-	call.Allow(found.cpuLimit + 2*time.Second)
+	call.Allow(engine.MaxCPUFactor*found.cpuLimit + 2*time.Second)
 	ctx := context.Background()
 	out := reply{}
 	if r.Record != nil {

@@ -23,6 +23,7 @@ import (
 	"assent.dev/assent/acm/internal/policies/judge"
 	"assent.dev/assent/acm/internal/process/memory"
 	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 	"assent.dev/assent/operator/api/connection"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -46,6 +47,9 @@ var aboutTLS = regexp.MustCompile(`(?i)x509|tls|ssl|certificate|https|EOF|connec
 
 // aboutNetwork matches the errors of a dial that reaches no host: ENETUNREACH, EHOSTUNREACH, EHOSTDOWN, and EPERM from a packet filter.
 var aboutNetwork = regexp.MustCompile(`(?i)network is (unreachable|down)|no route to host|host is (unreachable|down)|connect: (operation not permitted|permission denied)`)
+
+// aboutSize matches the limits that a list of shards can exceed.
+var aboutSize = regexp.MustCompile(`^collector \S+: (listing the shards|the facts of this namespace)`)
 
 // aboutRights matches the errors of a server that wants another login, or more rights for it.
 var aboutRights = regexp.MustCompile(`(?i)auth|login|log in|password|permi|privilege|denied|forbidden|grant|noperm|sasl|token|\b40[13]\b|\buser\b|\brole\b|pg_hba`)
@@ -81,7 +85,7 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 		found.password = connection.Value{Secret: c.spec.SecretRef.Name, Key: cmp.Or(c.spec.SecretRef.Keys["password"], "password")}
 		found.from = fmt.Sprintf("key %s of Secret %s", found.password.Key, found.password.Secret)
 	}
-	seen := collect.Once(ask.Patiently(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
+	seen := collect.Once(r.forCheck(ctx, patience), r.o.Kinds, r.o.Clock, a, bound.Manifest(), facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, a.Name)})
 	c.addEncryption(ctx, a, sortedKeys(bound.Manifest().Collectors), named, pods, &found) // after collect.Once, which may have detected TLS
 	out.Secrets = found.secrets
 	out.Forbidden = apierrors.IsForbidden(found.problem)
@@ -114,6 +118,11 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 	out.Unseen = judge.NoMemberSeen(bound.Manifest(), seen)
 	out.DataAtRisk = decision.DataAtRisk(seen)
 	return out, nil
+}
+
+// forCheck returns the context for a collection whose result users read. It does not repeat a costly listing of the shards.
+func (r *Registry) forCheck(ctx context.Context, patience time.Duration) context.Context {
+	return listing.ForCheck(ask.Patiently(ctx, patience), r.o.Listings)
 }
 
 // addEncryption adds the Secrets in which the ACM looks for the CA of members that speak TLS.
@@ -187,6 +196,8 @@ func (c access) adviceFor(a decision.ApplicationRef, found podCredentials, p *fa
 	case strings.Contains(problem, ask.NotListening):
 		return fmt.Sprintf("if the member listens on another port, %s connection: {ports: {%s: PORT}}; the pod's ports are: %s", write,
 			c.examplePortKey(), cmp.Or(strings.Join(sortedKeys(p.Ports), ", "), "not named")), true
+	case aboutSize.MatchString(problem):
+		return "the members answer, but the application is too large for this limit; the README of its bundle has the size that is supported", false
 	case problem == noHealthyMember:
 		return "if the database works, the policy's mapping does not fit its answers; else read the pods' logs", false
 	case facts.HasTooManyClients(problem):

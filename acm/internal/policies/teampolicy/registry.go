@@ -20,6 +20,7 @@ import (
 	"assent.dev/assent/acm/internal/policies/judge"
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/proto/quota"
 )
@@ -33,7 +34,7 @@ type Pods interface {
 	Pods(namespace, application string) map[string]*facts.Pod
 }
 
-// Options of a Registry. All are needed but Floor, Reach, Secrets and PodSecrets.
+// Options of a Registry. All are needed but Floor, Reach, Secrets, PodSecrets and Listings.
 type Options struct {
 	// Bundles are those of the cluster, and Floor names one of them.
 	Bundles *bundle.Manager
@@ -53,8 +54,10 @@ type Options struct {
 	Dynamic dynamic.Interface
 	Pods    Pods
 	Kinds   map[string]collectorapi.Kind
-	Clock   clock.Clock
-	Log     logr.Logger
+	// Listings are those of the collectors that decisions use.
+	Listings *listing.Register
+	Clock    clock.Clock
+	Log      logr.Logger
 	// Changed is called after a Policy was created, changed or deleted.
 	Changed func(namespace, name string)
 }

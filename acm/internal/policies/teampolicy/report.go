@@ -66,7 +66,7 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 	for _, name := range slices.Compact(slices.Sorted(maps.Values(asked.GetSets()))) {
 		all.Go(func() {
 			a := decision.ApplicationRef{Cluster: asked.GetCluster(), Namespace: asked.GetNamespace(), Name: name, Policy: asked.GetName()}
-			seen := collect.Once(ask.Patiently(ctx, reportPatience), r.o.Kinds, r.o.Clock, a, manifest, facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, name)})
+			seen := collect.Once(r.forCheck(ctx, reportPatience), r.o.Kinds, r.o.Clock, a, manifest, facts.Changes{Pods: r.o.Pods.Pods(a.Namespace, name)})
 			mu.Lock()
 			defer mu.Unlock()
 			out.Members = append(out.Members, clearEarlyTimeouts(memberSights(seen, asked.GetSets()), manifest, reportPatience)...)

@@ -7,15 +7,15 @@ import (
 )
 
 // errSpent is the problem of a member whose application's replies have used up the allowance.
-var errSpent = fmt.Errorf("the replies of this application would take more than %d MiB of memory in one collection", MaxBytes>>20)
+var errSpent = fmt.Errorf("the replies of this application would take more than %d MiB of memory in one collection; %s", Scaled(MaxBytes)>>20, howToRaise)
 
-// Allowance bounds what all replies of one collection cost together. Nothing is given back before its end: a collector keeps what
-// it has decoded until its last pod has answered. A nil Allowance has no bound.
+// Allowance bounds what all replies of one collection cost together. They count until its end, unless the collector calls Refund.
+// A nil Allowance has no bound.
 type Allowance struct {
 	mu    sync.Mutex
 	spent int
-	// refused is true if a reply did not fit.
-	refused bool
+	// refusal is why the last reply that did not fit was refused.
+	refusal error
 	// pool is nil outside a Pool, and after the collection: a client's own goroutines may read on.
 	pool      *Pool
 	namespace string
@@ -42,18 +42,42 @@ func (a *Allowance) Spend(bytes int) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if bytes > MaxBytes-a.spent {
-		a.refused = true
+	if bytes > Scaled(MaxBytes)-a.spent {
+		a.refusal = errSpent
 		return errSpent
 	}
 	if a.pool != nil {
 		if err := a.pool.reserveBytes(a.namespace, bytes, a.spent+bytes <= small); err != nil {
-			a.refused = true
+			a.refusal = err
 			return err
 		}
 	}
 	a.spent += bytes
 	return nil
+}
+
+// Refund gives back what was spent on a reply of which the collector keeps nothing.
+func (a *Allowance) Refund(bytes int) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	bytes = min(bytes, a.spent)
+	a.spent -= bytes
+	if a.pool != nil {
+		a.pool.running.Release(a.namespace, bytes)
+	}
+}
+
+// Refusal returns the limit that a reply has exceeded, or nil.
+func (a *Allowance) Refusal() error {
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.refusal
 }
 
 // Spent returns how many bytes the collection has spent.
@@ -68,7 +92,7 @@ func (a *Allowance) Spent() int {
 func (a *Allowance) Wanted() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.refused {
+	if a.refusal != nil {
 		return 2 * MaxBytes
 	}
 	return a.spent

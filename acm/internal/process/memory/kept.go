@@ -10,7 +10,7 @@ import (
 const maxKept = MaxBytes
 
 var errKept = fmt.Errorf("the facts of this namespace's applications would take more than %d MiB of memory together; "+
-	"give a large application a namespace of its own", maxKept>>20)
+	"give a large application a namespace of its own; %s", Scaled(maxKept)>>20, howToRaise)
 
 // Kept counts the memory of one collector's facts against their namespace. Not safe for concurrent use.
 type Kept struct {
@@ -28,7 +28,7 @@ func (k *Kept) Replace(bytes int) error {
 	if bytes <= small {
 		bytes = 0
 	}
-	if k.pool.kept.Take(k.namespace, bytes-k.bytes, maxKept, quota.Unlimited) != nil {
+	if k.pool.kept.Take(k.namespace, bytes-k.bytes, Scaled(maxKept), quota.Unlimited) != nil {
 		return errKept
 	}
 	k.bytes = bytes

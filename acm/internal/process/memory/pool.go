@@ -18,8 +18,8 @@ const (
 )
 
 var (
-	errNamespace = fmt.Errorf("the replies of this namespace's applications would take more than %d MiB of memory at once", maxOfNamespace>>20)
-	errAll       = fmt.Errorf("the replies of all applications would take more than %d MiB of memory at once", maxOfAll>>20)
+	errNamespace = fmt.Errorf("the replies of this namespace's applications would take more than %d MiB of memory at once; %s", Scaled(maxOfNamespace)>>20, howToRaise)
+	errAll       = fmt.Errorf("the replies of all applications would take more than %d MiB of memory at once; %s", Scaled(maxOfAll)>>20, howToRaise)
 )
 
 // Replies is the Pool of this process.
@@ -42,11 +42,11 @@ func (p *Pool) Allow(ctx context.Context, namespace string) (context.Context, fu
 
 // reserveBytes counts bytes against the namespace, and against the total unless the collection is small.
 func (p *Pool) reserveBytes(namespace string, bytes int, isSmall bool) error {
-	maxTotal := maxOfAll
+	maxTotal := Scaled(maxOfAll)
 	if isSmall {
 		maxTotal = quota.Unlimited
 	}
-	err := p.running.Take(namespace, bytes, maxOfNamespace, maxTotal)
+	err := p.running.Take(namespace, bytes, Scaled(maxOfNamespace), maxTotal)
 	switch {
 	case errors.Is(err, quota.ErrNamespace):
 		return errNamespace

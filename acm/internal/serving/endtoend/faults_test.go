@@ -81,6 +81,8 @@ func (s *source) Configure(contract.Manifest) {
 }
 func (*source) Refresh() {}
 
+func (*source) KeepFresh(time.Time) {}
+
 type nobody struct{}
 
 func (nobody) Decided(contract.Entry) {}

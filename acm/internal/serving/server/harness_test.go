@@ -34,6 +34,7 @@ type source struct {
 }
 
 func (*source) Configure(contract.Manifest) {}
+func (s *source) KeepFresh(time.Time)       {}
 func (s *source) Refresh()                  { s.refreshed.Add(1) }
 
 // policy says the same to everybody, once it is let.

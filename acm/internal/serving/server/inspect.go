@@ -17,6 +17,9 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
+// maxInspectedShards is up to how many shards GetApplication sends. More would not fit into a message, and a part would pass for all.
+const maxInspectedShards = 10_000
+
 // ListApplications returns the applications of all replicas that the client may ask about, sorted by namespace, name and cluster.
 func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplicationsRequest) (*acmv1.ListApplicationsResponse, error) {
 	if err := s.admitPeer(ctx); err != nil {
@@ -75,7 +78,11 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 		return nil, status.FromContextError(err).Err()
 	}
 	out := &acmv1.GetApplicationResponse{Status: s.statusOf(a.refAndLastRequest())}
-	out.Facts, err = structViaJSON(seen.Facts)
+	shown := seen.Facts
+	if shown.Shards().Len() > maxInspectedShards {
+		shown = shown.WithoutShards()
+	}
+	out.Facts, err = structViaJSON(shown)
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "writing the facts: %v", err)
 	}

@@ -9,11 +9,11 @@ import (
 
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
-	"assent.dev/assent/acm/internal/process/recovery"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 	"assent.dev/assent/acm/internal/systems/common/match"
 	"assent.dev/assent/acm/internal/systems/common/web"
 	"assent.dev/assent/acm/internal/systems/elasticsearch/client"
@@ -22,8 +22,6 @@ import (
 const (
 	defaultPort    = 9200
 	portAnnotation = "assent.dev/elasticsearch-port"
-	// stateTimeout is how long the master may take to list all shards.
-	stateTimeout = 3 * time.Second
 )
 
 // Collector asks the nodes of one cluster.
@@ -49,20 +47,35 @@ func (c *Collector) Close() { c.web.Close() }
 // Collect asks every running pod for its node, and the master for the shards. It never fails as a whole: what
 // is not reported is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*node, error) { return c.askNode(ctx, c.podAddress(p)) })
-	k := newCluster(answers, c.known)
-	if k.master != "" {
-		state, err := c.askMaster(ctx, c.podAddress(s.Pods().Get(k.master)))
-		if err != nil {
+	k := c.askNodes(ctx, s)
+	if master := k.master; master != "" {
+		var found *state
+		err := listing.Run(ctx, func(ctx context.Context) (err error) {
+			found, err = c.askMaster(ctx, c.podAddress(s.Pods().Get(master)))
+			return err
+		})
+		if listing.WasSlow(ctx) {
+			k = c.askNodes(ctx, s)
+		}
+		switch {
+		case err != nil:
 			k.whyNoState = bound.Reason(err)
-		} else {
-			k.state = state
-			match.ByAddress(k.podOf, s.Pods(), state.Nodes, func(id string) []string { return []string{state.Nodes[id].Name} })
+		case k.master != master:
+			k.whyNoState = "the master has changed while it listed the shards"
+		default:
+			k.state = found
+			match.ByAddress(k.podOf, s.Pods(), found.Nodes, func(id string) []string { return []string{found.Nodes[id].Name} })
 		}
 	}
 	f := k.buildFacts()
 	f.Election = c.observeElection(k, decision.Unix(now))
 	return f, nil
+}
+
+// askNodes asks every running pod for its node, and finds the master.
+func (c *Collector) askNodes(ctx context.Context, s *facts.Snapshot) *cluster {
+	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*node, error) { return c.askNode(ctx, c.podAddress(p)) })
+	return newCluster(answers, c.known)
 }
 
 func (c *Collector) podAddress(p *facts.Pod) string { return ask.Address(p, portAnnotation, c.port) }
@@ -175,8 +188,6 @@ const (
 
 // askMaster reads the shards, the allocation filter, the health and the voting configuration from the master.
 func (c *Collector) askMaster(ctx context.Context, address string) (*state, error) {
-	ctx, cancel := context.WithTimeout(ctx, ask.TimeLimit(ctx, stateTimeout))
-	defer cancel()
 	s := &state{}
 	var settings client.Settings
 	var voting struct {
@@ -190,17 +201,18 @@ func (c *Collector) askMaster(ctx context.Context, address string) (*state, erro
 		}
 		return nil
 	}
-	var requests recovery.Group
-	var shardsErr, settingsErr, healthErr, votersErr error
-	requests.Go(func() {
-		// In this order: a node that was empty before it was excluded may have been given a shard in between.
-		settingsErr = get("the settings", "/_cluster/settings?master_timeout=1s&flat_settings=true", &settings)
-		shardsErr = get("its shards", shardsPath, s)
-	})
-	requests.Go(func() { healthErr = get("the health", "/_cluster/health?master_timeout=1s", &s.health) })
-	requests.Go(func() { votersErr = get("the voters", votingPath, &voting) })
-	requests.Wait()
-	if err := cmp.Or(shardsErr, settingsErr, healthErr, votersErr); err != nil {
+	// The settings come first: a node that was empty before it was excluded may have been given a shard in between.
+	if err := get("the settings", "/_cluster/settings?master_timeout=1s&flat_settings=true", &settings); err != nil {
+		return nil, err
+	}
+	if err := get("its shards", shardsPath, s); err != nil {
+		return nil, err
+	}
+	// These come last, since the shards may have taken many seconds.
+	if err := get("the health", "/_cluster/health?master_timeout=1s", &s.health); err != nil {
+		return nil, err
+	}
+	if err := get("the voters", votingPath, &voting); err != nil {
 		return nil, err
 	}
 	// With filter_path, a cluster without indices answers without a routing table too. Only the health tells them apart.

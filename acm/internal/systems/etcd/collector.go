@@ -22,13 +22,14 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
 const (
 	defaultPort = 2379
-	// maxLag is by how many entries a member may be behind and count as caught up.
-	maxLag         = 500
+	// usualLag is by how many entries a member may be behind and count as caught up at one look. Later, time decides.
+	usualLag       = 500
 	portAnnotation = "assent.dev/etcd-port"
 )
 
@@ -44,6 +45,8 @@ type Collector struct {
 	known    map[string]uint64
 	mixed    match.Mixed
 	election election.Tracker
+	// indexes are the leader's in earlier collections.
+	indexes lag.Meter[uint64]
 }
 
 // Kind returns the constructor of collectors. The credentials are in the folder <dir>/<namespace>/<application>: username and
@@ -53,6 +56,7 @@ func Kind(dir string) collectorapi.Kind {
 		return &Collector{
 			namespace: a.Namespace, secrets: collectorapi.Credentials(dir, a, settings), port: collectorapi.Port(settings, defaultPort),
 			conns: map[string]*grpc.ClientConn{}, known: map[string]uint64{}, mixed: match.Mixed{},
+			indexes: lag.Meter[uint64]{Window: collectorapi.MaxLag(settings)},
 		}
 	}
 }

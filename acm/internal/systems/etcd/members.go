@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
@@ -26,6 +27,8 @@ type cluster struct {
 	// podOf has the pod of each member ID.
 	podOf   map[uint64]string
 	corrupt map[uint64]bool
+	// goal is the leader's index of some seconds ago. It is set if leader is.
+	goal lag.Goal[uint64]
 }
 
 // buildFacts converts the answers to facts.
@@ -34,6 +37,11 @@ func (c *Collector) buildFacts(pods *facts.Table[facts.Pod], answers map[string]
 	k := &cluster{answers: answers, leader: leaderOf(answers), corrupt: corruptIn(answers)}
 	k.chooseMemberList()
 	k.matchPods(c.known, pods)
+	c.indexes.Begin(now)
+	if k.leader != nil { // the index goes on from one leader to the next
+		clusterID := strconv.FormatUint(k.leader.status.GetHeader().GetClusterId(), 16)
+		k.goal = c.indexes.Goal(clusterID, k.leader.status.GetRaftIndex())
+	}
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: k.rawFacts()}
 	for pod, a := range answers {
 		f.Members[pod] = k.buildMember(a)
@@ -48,6 +56,7 @@ func (c *Collector) buildFacts(pods *facts.Table[facts.Pod], answers map[string]
 		}
 	}
 	f.Election = c.observeElection(k, decision.Unix(now))
+	f.WarmingUp = c.indexes.WarmingUp()
 	return f
 }
 
@@ -219,9 +228,10 @@ func (k *cluster) setStatus(m *facts.Member, a *answer) {
 		m.SetUnknown("there is no leader to compare with", "lag", "caught_up")
 		return
 	}
-	lag := max(0, float64(k.leader.status.GetRaftIndex())-float64(a.status.GetRaftAppliedIndex()))
-	m.Lag = &lag
-	m.CaughtUp = new(follows && lag <= maxLag)
+	entries := max(0, float64(k.leader.status.GetRaftIndex())-float64(a.status.GetRaftAppliedIndex()))
+	m.Lag = &entries
+	reached := entries == 0 || a.status.GetRaftAppliedIndex() >= k.goal.Position
+	m.CaughtUp = new(follows && k.goal.CaughtUp(reached, entries <= usualLag))
 }
 
 var corruptPattern = regexp.MustCompile(`memberID:(\d+)\s+alarm:CORRUPT`)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
@@ -27,17 +26,17 @@ const (
 
 // Collector asks the members of one cluster.
 type Collector struct {
-	port      int
-	secrets   credentials.Folder
-	namespace string
-	past      collectorHistory
+	port    int
+	servers *mysql.Servers
+	past    collectorHistory
 }
 
 // Kind returns the constructor of collectors. The login (keys username and password; the user needs no privileges) and the certificates
 // (ca.crt, tls.crt, tls.key) are in the folder <dir>/<namespace>/<application>. With an empty dir, the user is assent, without a password.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		return &Collector{port: collectorapi.Port(settings, client.SQLPort), secrets: collectorapi.Credentials(dir, a, settings), namespace: a.Namespace}
+		servers := &mysql.Servers{Secrets: collectorapi.Credentials(dir, a, settings), Namespace: a.Namespace}
+		return &Collector{port: collectorapi.Port(settings, client.SQLPort), servers: servers}
 	}
 }
 
@@ -50,8 +49,8 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	return c.past.buildFacts(ask.Pods(ctx, s, c.queryMember), arbitrators, decision.Unix(now)), nil
 }
 
-// Close has nothing to free.
-func (c *Collector) Close() {}
+// Close frees the connections.
+func (c *Collector) Close() { c.servers.Close() }
 
 // member is the answer of one pod.
 type member struct {
@@ -75,7 +74,7 @@ func (c *Collector) queryMember(ctx context.Context, p *facts.Pod) (*member, err
 	if isArbitrator(p) {
 		return &member{}, ask.Listens(ctx, at(ports.Group))
 	}
-	status, err := c.readStatus(ctx, at(ports.SQL))
+	status, err := mysql.Read(ctx, c.servers, p, at(ports.SQL), readStatus)
 	if err == nil {
 		return &member{status: status}, nil
 	}
@@ -102,16 +101,11 @@ var statusQueries = []string{
 const ownWeight = "pc.weight"
 
 // readStatus returns the server's status variables, wsrep_reject_queries and pc.weight.
-func (c *Collector) readStatus(ctx context.Context, address string) (map[string]string, error) {
-	db, err := mysql.Open(address, c.secrets, c.namespace)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = db.Close() }() // nothing to be done about a connection that will not be closed
+func readStatus(ctx context.Context, db *sql.DB) (map[string]string, error) {
 	status := map[string]string{}
 	for _, query := range statusQueries {
-		if err := readVariables(ctx, db.DB, query, status); err != nil {
-			return nil, db.Cause(err)
+		if err := readVariables(ctx, db, query, status); err != nil {
+			return nil, err
 		}
 	}
 	for option := range strings.SplitSeq(status["wsrep_provider_options"], ";") {

@@ -27,7 +27,7 @@ func TestAgentUnderFaults(t *testing.T) {
 	m.bootstrap(0, agent.First)
 
 	t.Log("the creation of the first tables fails halfway, and then the agent dies there")
-	install, programs, path := ct.Need(t, "mariadb-install-db", "mariadb-server"), t.TempDir(), os.Getenv("PATH")
+	install, programs, path := ct.Need(t, "mariadb-install-db"), t.TempDir(), os.Getenv("PATH")
 	script := fmt.Sprintf("#!/bin/sh\n%s \"$@\" && rm %s/mysql/global_priv.* && cp -a %[2]s %s/halfway\nexit 1\n", install, data, programs)
 	require.NoError(t, os.WriteFile(filepath.Join(programs, "mariadb-install-db"), []byte(script), 0o755))
 	t.Setenv("PATH", programs+":"+path)

@@ -46,8 +46,8 @@ type ready struct {
 
 func newMembers(t *testing.T) *members {
 	t.Helper()
-	collecttest.Need(t, "mariadbd", "mariadb-server galera-4 rsync")
-	collecttest.Need(t, "rsync", "rsync")
+	collecttest.Need(t, "mariadbd")
+	collecttest.Need(t, "rsync")
 	require.NoError(t, mysql.SetLogger(&mysql.NopLogger{})) // connections break when members are killed
 	require.FileExists(t, "/usr/lib/galera/libgalera_smm.so", "as root: apt-get install --no-install-recommends galera-4")
 	m := &members{dir: t.TempDir(), commands: map[int][]string{}, ready: make(chan ready, 3)}

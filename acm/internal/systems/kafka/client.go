@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,12 +17,10 @@ import (
 
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/process/memory"
-	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
 const (
-	minInSync = "min.insync.replicas"
 	// controllerEndpoint is the EndpointType of a request to a controller (KIP-919).
 	controllerEndpoint = 2
 )
@@ -39,6 +36,9 @@ type client struct {
 	stuck atomic.Bool
 	// allowance is that of the latest collection: connections outlive it.
 	allowance atomic.Pointer[memory.Allowance]
+	// lastCharge is what the latest reply was charged. expectsTable is true while the next reply is that to a tableRequest.
+	lastCharge   atomic.Int64
+	expectsTable atomic.Bool
 }
 
 // newClient returns a client for one listener. If the settings or credentials are invalid, each request returns that error.
@@ -47,7 +47,7 @@ func newClient(l listener, namespace string, secrets credentials.Folder) *client
 	encrypted, login, err := l.securityNeeds(secrets)
 	options := []kgo.Opt{
 		kgo.SeedBrokers(l.address), kgo.DisableClientMetrics(), kgo.ClientID("assent"),
-		kgo.BrokerMaxReadBytes(maxReply), kgo.FetchMaxBytes(maxReply), // the library wants the second to fit into the first
+		kgo.BrokerMaxReadBytes(maxTableReply), kgo.FetchMaxBytes(maxReply), // the library wants the second to fit into the first
 		kgo.Dialer(func(ctx context.Context, network, _ string) (conn net.Conn, err error) {
 			if encrypted {
 				conn, err = secrets.DialTLS(ctx, network, l.address, namespace)
@@ -72,6 +72,9 @@ func newClient(l listener, namespace string, secrets credentials.Folder) *client
 	c.send = func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 		if err != nil {
 			return nil, err
+		}
+		if all, isMetadata := r.(*kmsg.MetadataRequest); isMetadata && all.Topics == nil {
+			return c.requestTable(ctx, all)
 		}
 		return c.SeedBrokers()[0].Request(ctx, r)
 	}
@@ -120,13 +123,10 @@ type report struct {
 	// If quorum is nil, whyNoQuorum has the reason.
 	quorum      *quorum
 	whyNoQuorum string
-	// topics are those with partitions on its disks, if it was asked for them.
-	topics []string
 }
 
-// readReport reads the cluster ID, the brokers and the quorum from the process. With withDisks it also lists the topics on a broker's
-// disks, including those that the user may not describe.
-func (c *client) readReport(ctx context.Context, withDisks bool) (*report, error) {
+// readReport reads the cluster ID, the brokers and the quorum from the process.
+func (c *client) readReport(ctx context.Context) (*report, error) {
 	if err := c.loadAPIVersions(ctx); err != nil {
 		return nil, err
 	}
@@ -144,12 +144,6 @@ func (c *client) readReport(ctx context.Context, withDisks bool) (*report, error
 		s.brokers = response.Brokers
 		if response.ClusterID != nil {
 			s.cluster = *response.ClusterID
-		}
-		if withDisks {
-			s.topics, err = c.topicsOnDisk(ctx)
-			if err != nil {
-				return nil, err
-			}
 		}
 	} else if c.supportedKeys[kmsg.DescribeCluster.Int16()] {
 		r := kmsg.NewPtrDescribeClusterRequest()
@@ -171,29 +165,6 @@ func (c *client) readReport(ctx context.Context, withDisks bool) (*report, error
 	}
 	s.quorum = q
 	return s, nil
-}
-
-// topicsOnDisk returns the topics in the broker's log directories.
-func (c *client) topicsOnDisk(ctx context.Context) ([]string, error) {
-	r := kmsg.NewPtrDescribeLogDirsRequest()
-	r.Topics = nil
-	response, err := r.RequestWith(ctx, c)
-	if err == nil {
-		err = kerr.ErrorForCode(response.ErrorCode)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("listing its log directories: %w", err)
-	}
-	var topics []string
-	for _, dir := range response.Dirs {
-		for _, topic := range dir.Topics {
-			if err := bound.Names(topic.Topic); err != nil {
-				return nil, err
-			}
-			topics = append(topics, topic.Topic)
-		}
-	}
-	return topics, nil
 }
 
 // loadAPIVersions reads, once, which requests the process supports. Brokers and controllers differ in that.
@@ -236,98 +207,4 @@ func (c *client) describeQuorum(ctx context.Context) (*quorum, error) {
 		return nil, fmt.Errorf("asking for the quorum of controllers: %w", err)
 	}
 	return quorumOf(response)
-}
-
-// partitionTable has every partition of the cluster.
-type partitionTable struct {
-	topics []kmsg.MetadataResponseTopic
-	// minInSync by topic.
-	minInSync map[string]int
-	// complete counts, by node, the last complete copies of partitions with no replica in sync.
-	complete map[int32]int
-	// failedDisks are the nodes with a log directory that has failed.
-	failedDisks map[int32]bool
-}
-
-// failedDisks finds the brokers that serve and have replicas offline. A replica is offline if its broker is fenced or unregistered,
-// and such a broker is not listed, or else if its log directory has failed (KRaftMetadataCache.isReplicaOffline).
-func failedDisks(response *kmsg.MetadataResponse) map[int32]bool {
-	listed, failed := map[int32]bool{}, map[int32]bool{}
-	for _, broker := range response.Brokers {
-		listed[broker.NodeID] = true
-	}
-	for _, topic := range response.Topics {
-		for _, p := range topic.Partitions {
-			for _, node := range p.OfflineReplicas {
-				if listed[node] {
-					failed[node] = true
-				}
-			}
-		}
-	}
-	return failed
-}
-
-// listPartitions reads all partitions from a broker, with the min.insync.replicas of each topic.
-func (c *client) listPartitions(ctx context.Context) (*partitionTable, error) {
-	ctx, cancel := context.WithTimeout(ctx, ask.TimeLimit(ctx, tableTimeout))
-	defer cancel()
-	all := kmsg.NewPtrMetadataRequest()
-	all.Topics = nil
-	response, err := all.RequestWith(ctx, c)
-	if err != nil {
-		return nil, fmt.Errorf("listing the partitions: %w", err)
-	}
-	t := &partitionTable{minInSync: map[string]int{}, failedDisks: failedDisks(response)}
-	settings := kmsg.NewPtrDescribeConfigsRequest()
-	for _, topic := range response.Topics {
-		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
-			return nil, fmt.Errorf("listing the partitions of a topic: %w", err)
-		}
-		if topic.Topic == nil {
-			return nil, errors.New("listing the partitions: the broker returned a topic without a name")
-		}
-		if err := checkTopic(topic); err != nil {
-			return nil, fmt.Errorf("listing the partitions: %w", err)
-		}
-		t.topics = append(t.topics, topic)
-		r := kmsg.NewDescribeConfigsRequestResource()
-		r.ResourceType = kmsg.ConfigResourceTypeTopic
-		r.ResourceName = *topic.Topic
-		r.ConfigNames = []string{minInSync}
-		settings.Resources = append(settings.Resources, r)
-	}
-	if len(t.topics) == 0 {
-		return t, nil
-	}
-	t.complete, err = c.countLastCopies(ctx, t.topics)
-	if err != nil {
-		return nil, err
-	}
-	found, err := settings.RequestWith(ctx, c)
-	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", minInSync, err)
-	}
-	return t, t.setMinInSync(found)
-}
-
-// setMinInSync stores each topic's min.insync.replicas. It fails if the setting of one topic is missing, since it is then unknown what
-// that topic's partitions need.
-func (t *partitionTable) setMinInSync(found *kmsg.DescribeConfigsResponse) error {
-	for _, r := range found.Resources {
-		err := kerr.ErrorForCode(r.ErrorCode)
-		if errors.Is(err, kerr.UnknownTopicOrPartition) {
-			continue // deleted meanwhile
-		}
-		if err == nil && (len(r.Configs) != 1 || r.Configs[0].Value == nil) {
-			err = errors.New("the broker returned no value")
-		}
-		if err == nil {
-			t.minInSync[r.ResourceName], err = strconv.Atoi(*r.Configs[0].Value)
-		}
-		if err != nil {
-			return fmt.Errorf("reading %s of topic %s: %w", minInSync, r.ResourceName, err)
-		}
-	}
-	return nil
 }

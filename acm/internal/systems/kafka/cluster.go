@@ -160,7 +160,7 @@ func (k *cluster) bestInformedBrokers(limit int) []string {
 
 // buildShards returns a shard for each partition, named TOPIC-PARTITION.
 func (k *cluster) buildShards(t *partitionTable) map[string]*facts.Shard {
-	shards := map[string]*facts.Shard{}
+	shards := make(map[string]*facts.Shard, t.partitions)
 	names := func(nodes []int32) []string {
 		pods := make([]string, 0, len(nodes))
 		for _, node := range nodes {
@@ -179,32 +179,10 @@ func (k *cluster) buildShards(t *partitionTable) map[string]*facts.Shard {
 			if p.Leader >= 0 {
 				s.Leader = k.nodeName(p.Leader)
 			}
-			shards[fmt.Sprintf("%s-%d", *topic.Topic, p.Partition)] = s
+			shards[*topic.Topic+"-"+strconv.Itoa(int(p.Partition))] = s
 		}
 	}
 	return shards
-}
-
-// describeHiddenTopic returns a message about a topic that is on a broker's disks and not in the table, or "" if there is none.
-// Kafka does not list topics that the user may not describe.
-func (k *cluster) describeHiddenTopic(t *partitionTable) string {
-	if t == nil {
-		return ""
-	}
-	listed := map[string]bool{}
-	for _, topic := range t.topics {
-		listed[*topic.Topic] = true
-	}
-	for _, pod := range slices.Sorted(maps.Keys(k.answers)) {
-		if s := k.answers[pod].Value; s != nil {
-			for _, topic := range s.topics {
-				if !listed[topic] {
-					return fmt.Sprintf("%s holds topic %s, which is not listed; the user needs Describe and DescribeConfigs on all topics", pod, topic)
-				}
-			}
-		}
-	}
-	return ""
 }
 
 // hasUnplacedNode reports whether a voter or a partition's replica has no known pod. That node may run in any pod without a known

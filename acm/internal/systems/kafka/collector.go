@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -12,17 +13,12 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/common/listing"
 )
 
 const (
 	defaultPort    = 9092
 	portAnnotation = "assent.dev/kafka-port"
-	// tableTimeout is how long one broker may take to list all partitions.
-	tableTimeout = 3 * time.Second
-	// disksEvery is how often brokers are asked what is on their disks.
-	disksEvery = time.Minute
-	// brokersToAsk is how many brokers are tried for the list of partitions.
-	brokersToAsk = 2
 )
 
 // Collector asks the nodes of one cluster.
@@ -60,28 +56,21 @@ func Kind(dir string) collectorapi.Kind {
 // Collect asks every running pod for the quorum, and the best informed broker for the partitions. It never
 // fails as a whole: what is not reported is unknown.
 func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
-	c.syncClients(s)
-	disksDue := func(l listener) bool { return now.Sub(c.disksCheckedAt[l]) >= disksEvery }
-	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*report, error) {
-		l := c.listenerOf(p)
-		return c.clients[l].readReport(ctx, disksDue(l))
-	})
-	foreignPods := c.podsOfOtherClusters(answers)
-	k := newCluster(s.Pods(), answers)
-	// A node that did not report the quorum may still wait for a controller, which blocks its connection.
-	c.syncClients(s)
-	k.placeNodes(c.podOfNode)
-	t, whyNoTable := c.fetchPartitions(ctx, k)
-	if hidden := k.describeHiddenTopic(t); hidden != "" {
-		t = nil
-		whyNoTable = hidden
-	} else if t != nil { // the table has every topic that was found on a disk
-		for pod, a := range k.answers {
-			l := c.listenerOf(s.Pods().Get(pod))
-			if a.Value != nil && disksDue(l) {
-				c.disksCheckedAt[l] = now
-			}
-		}
+	k, foreignPods := c.askNodes(ctx, s)
+	var t *partitionTable
+	err := errors.New("no broker answers")
+	if len(k.bestInformedBrokers(1)) > 0 {
+		err = listing.Run(ctx, func(ctx context.Context) (err error) {
+			t, err = c.listAllPartitions(ctx, k, now)
+			return err
+		})
+	}
+	whyNoTable := ""
+	if err != nil {
+		whyNoTable = bound.Reason(err)
+	}
+	if listing.WasSlow(ctx) {
+		k, foreignPods = c.askNodes(ctx, s)
 	}
 	k.trackLogReaders(c.readers, now)
 	if k.quorum != nil {
@@ -94,6 +83,20 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	c.restoreLastVoters(k, f)
 	f.Election = c.observeElection(k, decision.Unix(now))
 	return f, nil
+}
+
+// askNodes asks every running pod for its view of the cluster. It also returns the result of podsOfOtherClusters.
+func (c *Collector) askNodes(ctx context.Context, s *facts.Snapshot) (_ *cluster, foreignPods []string) {
+	c.syncClients(s)
+	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*report, error) {
+		return c.clients[c.listenerOf(p)].readReport(ctx)
+	})
+	foreignPods = c.podsOfOtherClusters(answers)
+	k := newCluster(s.Pods(), answers)
+	// A node that did not report the quorum may still wait for a controller, which blocks its connection.
+	c.syncClients(s)
+	k.placeNodes(c.podOfNode)
+	return k, foreignPods
 }
 
 // podsOfOtherClusters returns the unanswered pods that were last seen in another cluster than the one that answers.
@@ -147,19 +150,6 @@ func (c *Collector) closeClients(which func(l listener, client *client) bool) {
 			delete(c.clients, l)
 		}
 	}
-}
-
-// fetchPartitions asks the best informed brokers for the partitions, until one lists them. If none does, it returns nil and the reason.
-func (c *Collector) fetchPartitions(ctx context.Context, k *cluster) (*partitionTable, string) {
-	why := "no broker answers"
-	for _, pod := range k.bestInformedBrokers(brokersToAsk) {
-		t, err := c.clients[c.listenerOf(k.pods.Get(pod))].listPartitions(ctx)
-		if err == nil {
-			return t, ""
-		}
-		why = bound.Reason(err)
-	}
-	return nil, why
 }
 
 // restoreLastVoters sets each member's vote from the last known voters, while no controller leads.

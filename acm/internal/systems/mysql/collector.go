@@ -22,13 +22,14 @@ const (
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		port := collectorapi.Port(settings, defaultPort)
-		secrets := collectorapi.Credentials(dir, a, settings)
+		servers := &client.Servers{Secrets: collectorapi.Credentials(dir, a, settings), Namespace: a.Namespace}
 		var tracker election.Tracker
 		podless := newPodlessTracker()
 		return &ask.Each[client.State]{
 			Query: func(ctx context.Context, p *facts.Pod) (*client.State, error) {
-				return client.Ask(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
+				return client.Read(ctx, servers, p, ask.Address(p, portAnnotation, port), client.ReadState)
 			},
+			Free: servers.Close,
 			Facts: func(_ *facts.Snapshot, answers map[string]ask.Answer[client.State], now time.Time) *facts.Facts {
 				g := newGroup(answers)
 				at := decision.Unix(now)

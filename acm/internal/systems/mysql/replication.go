@@ -19,21 +19,26 @@ import (
 // set a huge number.
 const longestFallback = 60_000
 
+// logSlack allows for bytes that a file's size counts, and a replica's position does not: an encrypted log has a header of 512 bytes
+// (MySQL's manual, "Encrypting Binary Log Files and Relay Log Files").
+const logSlack = 1 << 10
+
 // ReplicationKind returns the constructor of collectors for a primary with replicas. They log in as those of Kind do.
 func ReplicationKind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		port := collectorapi.Port(settings, defaultPort)
-		secrets := collectorapi.Credentials(dir, a, settings)
-		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
-			return client.AskReplication(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
-		}, describeServer)
+		servers := &client.Servers{Secrets: collectorapi.Credentials(dir, a, settings), Namespace: a.Namespace}
+		query := func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
+			return client.Read(ctx, servers, p, ask.Address(p, portAnnotation, port), client.ReadReplication)
+		}
+		return replicas.Collector(query, describeServer, collectorapi.MaxLag(settings), servers.Close)
 	}
 }
 
 // describeServer converts a server's answer for package replicas.
 func describeServer(r *client.Replication) *replicas.Server {
 	v := r.Variables
-	s := &replicas.Server{ID: v["server_id"], Log: cmp.Or(v["server_uuid"], v["server_id"])}
+	s := &replicas.Server{ID: v["server_id"], Log: cmp.Or(v["server_uuid"], v["server_id"]), Slack: logSlack}
 	for _, log := range r.Logs {
 		s.Ends = append(s.Ends, positionOf(log, "log_name", "file_size"))
 	}

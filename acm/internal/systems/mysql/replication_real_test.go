@@ -47,8 +47,8 @@ func TestRealMySQLReplicationAnswersAsRecorded(t *testing.T) {
 
 func TestRealMariaDBReplicationAnswersAsRecorded(t *testing.T) {
 	flavor{
-		name: "mariadb", install: append(servers.NotAsRoot(), ct.Need(t, "mariadb-install-db", "mariadb-server"), "--no-defaults", "--skip-test-db"),
-		server: append(servers.NotAsRoot(), ct.Need(t, "/usr/sbin/mariadbd", "mariadb-server"), "--no-defaults", "--rpl-semi-sync-slave-enabled=ON"),
+		name: "mariadb", install: append(servers.NotAsRoot(), ct.Need(t, "mariadb-install-db"), "--no-defaults", "--skip-test-db"),
+		server: append(servers.NotAsRoot(), ct.Need(t, "/usr/sbin/mariadbd"), "--no-defaults", "--rpl-semi-sync-slave-enabled=ON"),
 		rights: "SLAVE MONITOR, BINLOG MONITOR, REPLICATION MASTER ADMIN",
 		words:  strings.NewReplacer("REPLICATION SOURCE", "MASTER", "SOURCE_", "MASTER_", "_source_", "_master_"),
 	}.run(t)

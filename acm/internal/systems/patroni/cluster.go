@@ -24,6 +24,8 @@ type cluster struct {
 	syncStates map[string]string
 	// withoutPod has the members that only Patroni's store lists.
 	withoutPod map[string]bool
+	// keepsUp is true for a replica that is far behind in bytes, and not in time.
+	keepsUp map[string]bool
 }
 
 // newCluster combines the answers. The leader is the running holder of the lock with the highest timeline.
@@ -279,11 +281,12 @@ func (k *cluster) rawFacts(rows map[string]*facts.Member) map[string]any {
 		entry := map[string]any{"state": m.State, "role": m.Role, "timeline": float64(m.Timeline)}
 		if lag := rows[pod].Lag; lag != nil {
 			entry["lag"] = *lag
-			// Patroni does not report recovery_min_apply_delay. A delayed replica is one that must never lead.
-			mayBeDelayed := !m.mayLead() && !k.isSynchronous(pod)
-			if mayBeDelayed && m.Log.Received != nil && m.Log.Replayed != nil {
+			if k.mayBeDelayed(pod) && m.Log.Received != nil && m.Log.Replayed != nil {
 				entry["held_back"] = max(0, *m.Log.Received-*m.Log.Replayed)
 			}
+		}
+		if k.keepsUp[pod] {
+			entry["keeps_up"] = true
 		}
 		members[pod] = entry
 	}

@@ -15,6 +15,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/bound"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 	"assent.dev/assent/acm/internal/systems/common/web"
 )
 
@@ -30,12 +31,18 @@ func Kind(dir string) collectorapi.Kind {
 		port := collectorapi.Port(settings, defaultPort)
 		client := web.New(collectorapi.Credentials(dir, a, settings), a.Namespace)
 		var tracker election.Tracker
+		positions := &lag.Meter[float64]{Window: collectorapi.MaxLag(settings)}
 		return &ask.Each[member]{
 			Query: func(ctx context.Context, p *facts.Pod) (*member, error) {
 				return queryMember(ctx, client, ask.Address(p, portAnnotation, port))
 			},
 			Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[member], now time.Time) *facts.Facts {
-				return newCluster(s.Pods(), answers).buildFacts(&tracker, decision.Unix(now))
+				k := newCluster(s.Pods(), answers)
+				positions.Begin(now)
+				k.findReplicasThatKeepUp(positions)
+				f := k.buildFacts(&tracker, decision.Unix(now))
+				f.WarmingUp = positions.WarmingUp()
+				return f
 			},
 			Free: client.Close,
 		}

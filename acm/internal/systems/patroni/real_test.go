@@ -87,10 +87,9 @@ func (c realMembers) kill(i int) {
 }
 
 func realCluster(t *testing.T) realMembers {
-	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
+	programs, err := servers.PostgresPrograms()
 	require.NoError(t, err)
-	require.NotEmpty(t, programs, "the real server is needed; as root: apt-get install postgresql")
-	patroni, dir := ct.Need(t, "patroni", "patroni"), t.TempDir()
+	patroni, dir := ct.Need(t, "patroni"), t.TempDir()
 	built, err := controlplane.Ensure(t.Context(), nil, "etcd")
 	require.NoError(t, err)
 	url := "http://" + network + ".100:"
@@ -99,7 +98,7 @@ func realCluster(t *testing.T) realMembers {
 			"--listen-peer-urls="+url+"2380")
 	}}
 	store.Start(0)
-	c := realMembers{&ct.Cluster{T: t, Set: "db", Network: network}, dir, programs[0], store}
+	c := realMembers{&ct.Cluster{T: t, Set: "db", Network: network}, dir, programs, store}
 	c.Command = func(i int) *exec.Cmd {
 		command := append(servers.NotAsRoot(), patroni, c.configure(i, map[int]string{2: noFailover}[i], "0"))
 		return exec.Command(command[0], command[1:]...)

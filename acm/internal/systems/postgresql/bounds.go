@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 
 	"assent.dev/assent/acm/internal/process/memory"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
 const (
-	// maxReplies is how many bytes a server may send on one connection. A replica takes 200.
+	// maxReplies is how many bytes a server may send for a login, or for one collection. A replica takes 200.
 	maxReplies = 1 << 20
 	// maxIterations bounds what a server may ask for at a login; its default is 4,096. Nothing cancels the hashing.
 	maxIterations = 1_000_000
@@ -24,6 +25,7 @@ const (
 
 // messageChecker checks the messages of one connection before the library reads them.
 type messageChecker struct {
+	mu        sync.Mutex
 	allowance *memory.Allowance
 	bytes     int
 	// partial is the message that has not ended yet, and missingBytes how much of its body is still to come.
@@ -31,8 +33,18 @@ type messageChecker struct {
 	missingBytes int
 }
 
+// begin counts the next messages against a collection's allowance, and against maxReplies from zero.
+func (m *messageChecker) begin(allowance *memory.Allowance) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.allowance = allowance
+	m.bytes = 0
+}
+
 // scan consumes the next bytes from the server, and fails at the first message that it rejects.
 func (m *messageChecker) scan(data []byte) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for len(data) > 0 {
 		if len(m.partial) < headerSize {
 			n := min(headerSize-len(m.partial), len(data))

@@ -17,6 +17,9 @@ import (
 const (
 	defaultPort    = 5432
 	portAnnotation = "assent.dev/postgresql-port"
+	// walPage is the size of a page of WAL. A primary may flush up to the end of a page, and a standby replays only whole records
+	// (XLogBackgroundFlush in xlog.c).
+	walPage = 8 << 10
 )
 
 // Kind returns the constructor of collectors. The folder <dir>/<namespace>/<application> has username and password, and ca.crt, tls.crt and
@@ -25,9 +28,17 @@ func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		port := collectorapi.Port(settings, defaultPort)
 		secrets := collectorapi.Credentials(dir, a, settings)
-		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*state, error) {
-			return askServer(ctx, ask.Address(p, portAnnotation, port), secrets, a.Namespace)
-		}, describeServer)
+		sessions := &ask.Connections[*session]{}
+		query := func(ctx context.Context, p *facts.Pod) (found *state, _ error) {
+			address := ask.Address(p, portAnnotation, port)
+			open := func() (*session, error) { return openSession(ctx, address, secrets, a.Namespace) }
+			err := sessions.Use(ctx, p, address, open, func(s *session) (err error) {
+				found, err = s.readState(ctx)
+				return err
+			})
+			return found, err
+		}
+		return replicas.Collector(query, describeServer, collectorapi.MaxLag(settings), sessions.Close)
 	}
 }
 
@@ -43,6 +54,7 @@ func describeServer(s *state) *replicas.Server {
 	if !s.Standby {
 		server.Log = log
 		server.Ends = []replicas.Position{at}
+		server.Slack = walPage
 		server.Needed = standbysNeeded(s.Synchronous)
 		server.KeptFrom = s.OldestWAL
 		return server

@@ -146,7 +146,7 @@ func TestTheEnvironmentHasNoSay(t *testing.T) {
 	before := blankConfig
 	t.Cleanup(func() { blankConfig = before })
 	blankConfig = func() (*pgconn.Config, error) { return config, nil }
-	_, err = askServer(t.Context(), bt.Serve(t, echo), credentials.Folder{}, "default")
+	_, err = openSession(t.Context(), bt.Serve(t, echo), credentials.Folder{}, "default")
 	require.ErrorContains(t, err, "user postgres")
 	require.NotRegexp(t, "environment|none", err.Error())
 }
@@ -170,7 +170,7 @@ func TestOverTLS(t *testing.T) {
 		"the certificate is for": {secure(echo), "other"},
 		"does not accept TLS":    {bt.Answers("N"), "default"},
 	} {
-		_, err := askServer(t.Context(), bt.Serve(t, c.talk), credentials.Folder{Dir: dir}, c.namespace)
+		_, err := openSession(t.Context(), bt.Serve(t, c.talk), credentials.Folder{Dir: dir}, c.namespace)
 		require.ErrorContains(t, err, want)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/process/memory"
+	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
@@ -36,8 +37,18 @@ func parseBlank() (*pgconn.Config, error) {
 		target_session_attrs=any min_protocol_version=3.0 max_protocol_version=3.0 channel_binding=disable require_auth=''`)
 }
 
-// connectAndRead logs in with the folder's credentials, and returns the result of calling read on the session.
-func connectAndRead(ctx context.Context, address string, secrets credentials.Folder, namespace string, read stateReader) (*state, error) {
+// session is a connection on which the ACM is logged in.
+type session struct {
+	// conn is nil until the login has succeeded.
+	conn    *pgconn.PgConn
+	socket  net.Conn
+	replies messageChecker
+	// refused is why a reply was rejected. The library turns a failed read into "conn closed", and may read in the background.
+	refused atomic.Pointer[error]
+}
+
+// openSession logs in with the folder's credentials.
+func openSession(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*session, error) {
 	secrets = secrets.To(address)
 	user, password, loginErr := secrets.Login("")
 	secure, tlsErr := secrets.TLS().Config()
@@ -45,53 +56,70 @@ func connectAndRead(ctx context.Context, address string, secrets credentials.Fol
 	if err := errors.Join(loginErr, tlsErr, configErr); err != nil {
 		return nil, err
 	}
-	socket, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = socket.Close() }() // it was only read
-	// A deadline in the past interrupts reads and writes when ctx ends.
-	stopInterrupting := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) }) //nolint:errcheck // it may be closed
-	defer stopInterrupting()
-	conn := socket
-	if secure != nil {
-		host, _, _ := net.SplitHostPort(address) //nolint:errcheck // it was dialed
-		conn, err = startTLS(ctx, socket, credentials.For(secure, host, namespace))
-		if err != nil {
-			return nil, err
-		}
-	}
 	config = config.Copy()
 	config.User = cmp.Or(user, defaultUser)
 	config.Password = password
 	config.RuntimeParams = map[string]string{"application_name": "assent", "search_path": "pg_catalog"}
-	// The library turns a failed read into "conn closed", and may read in the background.
-	var refused atomic.Pointer[error]
-	replies := &messageChecker{allowance: memory.AllowanceOf(ctx)}
-	config.DialFunc = dialOnce(bound.Conn(conn, func(data []byte) error {
-		err := replies.scan(data)
+	if secure != nil {
+		host, _, _ := net.SplitHostPort(address) //nolint:errcheck // the dial reports it
+		secure = credentials.For(secure, host, namespace)
+	}
+	socket, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	s := &session{socket: socket}
+	if err := s.within(ctx, func() error { return s.logIn(ctx, config, secure) }); err != nil {
+		_ = s.Close() // the login's error counts
+		return nil, err
+	}
+	return s, nil
+}
+
+// logIn sets s.conn. secure may be nil.
+func (s *session) logIn(ctx context.Context, config *pgconn.Config, secure *tls.Config) (err error) {
+	conn := s.socket
+	if secure != nil {
+		conn, err = startTLS(ctx, s.socket, secure)
 		if err != nil {
-			refused.Store(&err)
+			return err
+		}
+	}
+	config.DialFunc = dialOnce(bound.Conn(conn, func(data []byte) error {
+		err := s.replies.scan(data)
+		if err != nil {
+			s.refused.Store(&err)
 		}
 		return err
 	}))
-	value, err := inSession(ctx, config, read)
-	rejection := refused.Load()
-	if err != nil && rejection != nil {
-		return nil, *rejection
+	s.conn, err = pgconn.ConnectConfig(ctx, config)
+	if err != nil {
+		return rootCause(err)
 	}
-	return value, err
+	return nil
 }
 
-type stateReader func(context.Context, *pgconn.PgConn) (*state, error)
-
-func inSession(ctx context.Context, config *pgconn.Config, read stateReader) (*state, error) {
-	session, err := pgconn.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, rootCause(err)
+// within calls work with the deadline and the memory allowance of ctx.
+func (s *session) within(ctx context.Context, work func() error) error {
+	s.replies.begin(memory.AllowanceOf(ctx))
+	// A deadline in the past interrupts reads and writes when ctx ends.
+	stopInterrupting := context.AfterFunc(ctx, func() { _ = s.socket.SetDeadline(time.Unix(1, 0)) }) //nolint:errcheck // it may be closed
+	defer stopInterrupting()
+	err := work()
+	if rejection := s.refused.Load(); err != nil && rejection != nil {
+		return *rejection
 	}
-	defer func() { _ = session.Close(ctx) }() // or the server logs a lost connection
-	return read(ctx, session)
+	return err
+}
+
+// Close says goodbye, or the server would log a lost connection.
+func (s *session) Close() error {
+	if s.conn != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), ask.Timeout)
+		defer cancel()
+		_ = s.conn.Close(ctx) // the socket is closed in any case
+	}
+	return s.socket.Close()
 }
 
 // querySingleValue runs a statement that must return one row with one column.

@@ -24,11 +24,10 @@ import (
 )
 
 func realCluster(t *testing.T) *ct.Cluster {
-	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
+	programs, err := servers.PostgresPrograms()
 	require.NoError(t, err)
-	require.NotEmpty(t, programs, "the real server is needed; as root: apt-get install postgresql")
 	command := func(program string, args ...string) *exec.Cmd {
-		all := slices.Concat(servers.NotAsRoot(), []string{filepath.Join(programs[0], program)}, args)
+		all := slices.Concat(servers.NotAsRoot(), []string{filepath.Join(programs, program)}, args)
 		cmd := exec.Command(all[0], all[1:]...)
 		cmd.Env = append(os.Environ(), "PGPASSWORD="+replicastest.Password)
 		return cmd
@@ -73,7 +72,12 @@ func TestRealStandbyNamesItsSlot(t *testing.T) {
 		c.Start(i)
 		var s *state
 		wait.NoError(t, c.Pod(i)+" to answer", func() (err error) {
-			s, err = askServer(t.Context(), c.Address(i)+":5432", credentials.Folder{Dir: secrets}, "")
+			session, err := openSession(t.Context(), c.Address(i)+":5432", credentials.Folder{Dir: secrets}, "")
+			if err != nil {
+				return err
+			}
+			defer session.Close()
+			s, err = session.readState(t.Context())
 			return err
 		})
 		require.Equal(t, want, s.Slot)

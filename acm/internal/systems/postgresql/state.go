@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
 
@@ -81,8 +80,13 @@ FROM pg_is_in_recovery() standby
 	LEFT JOIN pg_stat_wal_receiver r ON true
 	LEFT JOIN (SELECT setting AS conninfo FROM pg_settings WHERE name = 'primary_conninfo') c ON true`
 
-func askServer(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*state, error) {
-	return connectAndRead(ctx, address, secrets, namespace, readState)
+// readState reads the server's state within ctx.
+func (s *session) readState(ctx context.Context) (found *state, _ error) {
+	err := s.within(ctx, func() (err error) {
+		found, err = readState(ctx, s.conn)
+		return err
+	})
+	return found, err
 }
 
 func readState(ctx context.Context, session *pgconn.PgConn) (*state, error) {

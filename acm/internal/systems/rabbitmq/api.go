@@ -55,6 +55,13 @@ type node struct {
 	name string
 	// clusterNodes are all nodes of the cluster.
 	clusterNodes []listedNode
+	// omitsOldCopies is true if the metrics leave out copies of quorum queues that are older than RabbitMQ 4.2.
+	omitsOldCopies bool
+	copies
+}
+
+// copies is what a node reports of its copies of queues.
+type copies struct {
 	// critical is true if queues would lose their majority without this node; nil if it does not report that. The list of queues shows
 	// members without a vote as online. This check does not count them (rabbit_quorum_queue:filter_quorum_critical), and it covers
 	// Khepri (rabbit_upgrade_preparation:endangered_critical_components).
@@ -62,41 +69,46 @@ type node struct {
 	// If indexes is nil, indexesErr has the reason.
 	indexes    *logIndexes
 	indexesErr error
-	// omitsOldCopies is true if the metrics leave out copies of quorum queues that are older than RabbitMQ 4.2.
-	omitsOldCopies bool
 }
 
-// queryNode reads a node's name and its view of the cluster from the management API at address, and its log indexes from metrics.
-func (a api) queryNode(ctx context.Context, address, metrics string) (*node, error) {
+var errNotListed = errors.New("the node was not asked for its copies")
+
+// queryNode reads a node's name and its view of the cluster from the management API at address.
+func (a api) queryNode(ctx context.Context, address string) (*node, error) {
 	var overview struct {
 		Node    string `json:"node"`
 		Version string `json:"rabbitmq_version"`
 	}
-	n := &node{}
+	n := &node{copies: copies{indexesErr: errNotListed}}
 	var asked recovery.Group
 	var overviewErr, nodesErr error
 	asked.Go(func() { overviewErr = a.getJSON(ctx, address, "overview?columns=node,rabbitmq_version", &overview) })
 	asked.Go(func() {
 		nodesErr = a.getJSON(ctx, address, "nodes?columns=name,running,partitions,mem_alarm,disk_free_alarm", &n.clusterNodes)
 	})
-	asked.Go(func() { // if this check fails, the other answers still count
-		err := a.getJSON(ctx, address, "health/checks/node-is-quorum-critical", &struct{}{})
-		var status *web.Status
-		switch {
-		case err == nil:
-			n.critical = new(false)
-		case errors.As(err, &status) && status.Code == http.StatusServiceUnavailable:
-			n.critical = new(true)
-		}
-	})
-	asked.Go(func() {
-		n.indexes, n.indexesErr = a.readLogIndexes(ctx, metrics)
-		if n.indexesErr != nil {
-			n.indexesErr = errors.New(bound.Reason(n.indexesErr))
-		}
-	})
 	asked.Wait()
 	n.name = overview.Node
 	n.omitsOldCopies = versionOmitsOldCopies(overview.Version)
 	return n, cmp.Or(overviewErr, nodesErr, bound.Members(len(n.clusterNodes)), bound.Names(n.name))
+}
+
+// readCopies reads what a node knows of its copies of queues: from the management API at address, and from its metrics.
+// Both take longer the more queues there are. If one fails, the other still counts.
+func (a api) readCopies(ctx context.Context, address, metrics string) (found copies) {
+	var asked recovery.Group
+	asked.Go(func() {
+		err := a.getJSON(ctx, address, "health/checks/node-is-quorum-critical", &struct{}{})
+		switch {
+		case err == nil:
+			found.critical = new(false)
+		case web.Refusal(err, http.StatusServiceUnavailable) != nil:
+			found.critical = new(true)
+		}
+	})
+	found.indexes, found.indexesErr = a.readLogIndexes(ctx, metrics)
+	if found.indexesErr != nil {
+		found.indexesErr = errors.New(bound.Reason(found.indexesErr))
+	}
+	asked.Wait()
+	return found
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,7 +35,9 @@ func view(down ...int) []listedNode {
 const steady = 120
 
 func reported(i int, critical bool, sees []listedNode) ask.Answer[node] {
-	return ask.Answer[node]{Value: &node{name: name(i), clusterNodes: sees, critical: &critical, indexes: &logIndexes{byQueue: map[string]float64{"//orders": steady}}}}
+	return ask.Answer[node]{Value: &node{name: name(i), clusterNodes: sees, copies: copies{
+		critical: &critical, indexes: &logIndexes{byQueue: map[string]float64{"//orders": steady}},
+	}}}
 }
 
 // wiped came back without its data.
@@ -73,7 +74,7 @@ func clusterOf(queues []queue, answers ...ask.Answer[node]) *cluster {
 	if err := k.findForeignNodes(); err != nil {
 		k.queues, k.queuesErr = nil, err
 	}
-	k.required = (&progress{}).requiredIndexes(k.answers, time.Now())
+	k.required = furthestIndexes(k.answers)
 	return k
 }
 
@@ -137,20 +138,13 @@ func TestOneEmptyCopyThatIsNotNamedMayBeAnyOfThem(t *testing.T) {
 }
 
 func TestACopyIsBehindWhileItLacksWhatAnotherHadAWhileAgo(t *testing.T) {
-	var p progress
-	began := time.Now()
-	told := func(after time.Duration, far, near float64) float64 {
-		answers := map[string]ask.Answer[node]{pod(0): reported(0, false, view()), pod(1): reported(1, false, view()), pod(2): refused}
-		answers[pod(0)].Value.indexes.byQueue["//orders"], answers[pod(1)].Value.indexes.byQueue["//orders"] = far, near
-		return p.requiredIndexes(answers, began.Add(after))["//orders"]
+	required := func(earlier, furthest float64) float64 {
+		return requiredIndexes(map[string]float64{"//orders": earlier}, map[string]float64{"//orders": furthest})["//orders"]
 	}
-	require.EqualValues(t, 900, told(0, 900, 0), "before anything is known of the past, nobody may lack what another has")
-	require.EqualValues(t, 1000, told(catchUpGrace-1, 1000, 5))
-	require.EqualValues(t, 900, told(catchUpGrace, 1100, 0))
-	require.EqualValues(t, 900, told(2*catchUpGrace-1, 2000, 1000))
-	require.EqualValues(t, 1100, told(2*catchUpGrace, 2100, 1000))
-	require.EqualValues(t, 7, told(2*catchUpGrace+1, 7, 7), "a queue that was deleted and made again begins anew")
-	require.EqualValues(t, 0, told(2*catchUpGrace+2, 0, 0), "nobody has more than the others yet")
+	require.EqualValues(t, 900, required(900, 2000))
+	require.EqualValues(t, 1, required(0, 2000), "a copy without any entry is empty")
+	require.EqualValues(t, 7, required(900, 7), "a queue that was deleted and made again begins at zero")
+	require.EqualValues(t, 0, required(900, 0), "nobody has more than the others yet")
 }
 
 func TestEntriesAreReadByTheNamesOfAllVersions(t *testing.T) {
@@ -249,10 +243,11 @@ func TestWhetherANodeIsCriticalIsWhatItSaysAndNotWhetherItSucceeds(t *testing.T)
 			}))
 			defer server.Close()
 			address := server.Listener.Addr().String()
-			n, err := api{Client: web.New(credentials.Folder{}, "default")}.queryNode(t.Context(), address, address)
+			management := api{Client: web.New(credentials.Folder{}, "default")}
+			n, err := management.queryNode(t.Context(), address)
 			require.NoError(t, err)
 			require.True(t, n.isHealthy())
-			require.Equal(t, c.want, n.critical)
+			require.Equal(t, c.want, management.readCopies(t.Context(), address, address).critical)
 		})
 	}
 }
@@ -264,7 +259,7 @@ func TestWhoIsNotLetInIsToldWhatIsMissing(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	_, err := api{Client: web.New(credentials.Folder{}, "default")}.queryNode(t.Context(), server.Listener.Addr().String(), server.Listener.Addr().String())
+	_, err := api{Client: web.New(credentials.Folder{}, "default")}.queryNode(t.Context(), server.Listener.Addr().String())
 	require.ErrorContains(t, err, "refuses user guest; it needs the tag monitoring: answers 401")
 }
 

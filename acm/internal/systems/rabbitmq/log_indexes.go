@@ -5,18 +5,18 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
 	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 )
 
-// catchUpGrace is how long a copy may take to receive an entry before it counts as behind. Nodes update their metrics every
+// defaultMaxLag is how long a copy may take to receive an entry before it counts as behind. Nodes update their metrics every
 // five seconds.
-const catchUpGrace = 15 * time.Second
+const defaultMaxLag = 15 * time.Second
 
 // logIndexes has the index of the last log entry of each of a node's copies of quorum queues.
 type logIndexes struct {
@@ -28,11 +28,21 @@ type logIndexes struct {
 
 // readLogIndexes reads a node's log indexes from the plugin rabbitmq_prometheus. The management API does not report them.
 func (a api) readLogIndexes(ctx context.Context, address string) (*logIndexes, error) {
-	text, err := a.Metrics(ctx, a.URL(address, "/metrics/detailed?family=ra_metrics"), nil)
+	text, err := a.Metrics(ctx, a.URL(address, "/metrics/detailed?family=ra_metrics"), isLogIndex)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the Raft log indexes of its quorum queues; is the plugin rabbitmq_prometheus on? %w", err)
 	}
 	return parseLogIndexes(text)
+}
+
+// isLogIndex reports whether a line of metrics begins with the name of one of the two series that are needed. A queue has dozens more.
+// What a snapshot holds is not in the log anymore. Since 4.2 the names lack the word log.
+func isLogIndex(line []byte) bool {
+	name := line
+	if end := bytes.IndexAny(line, "{ "); end >= 0 {
+		name = line[:end]
+	}
+	return bytes.HasSuffix(name, []byte("_last_written_index")) || bytes.HasSuffix(name, []byte("_snapshot_index"))
 }
 
 // versionOmitsOldCopies reports whether a version's metrics leave out copies that were created before 4.2. Since 4.2, Ra names only copies
@@ -46,7 +56,7 @@ func versionOmitsOldCopies(version string) bool {
 	return major > 4 || (major == 4 && minor >= 2)
 }
 
-// parseLogIndexes reads the log indexes from a page of metrics. Since 4.2 the metrics' names lack the word log.
+// parseLogIndexes reads the log indexes from a page of metrics.
 func parseLogIndexes(text []byte) (*logIndexes, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
@@ -55,8 +65,7 @@ func parseLogIndexes(text []byte) (*logIndexes, error) {
 	}
 	found := &logIndexes{byQueue: map[string]float64{}}
 	for name, family := range families {
-		// What a snapshot holds is not in the log anymore.
-		if !strings.HasSuffix(name, "_last_written_index") && !strings.HasSuffix(name, "_snapshot_index") {
+		if !isLogIndex([]byte(name)) {
 			continue
 		}
 		unnamed := 0
@@ -82,16 +91,14 @@ func parseLogIndexes(text []byte) (*logIndexes, error) {
 	return found, nil
 }
 
-// progress remembers the highest log index of each queue at two times, at least catchUpGrace apart. A copy that has not reached the older
-// index by now is behind.
+// progress remembers the highest log index of each queue in earlier collections.
 type progress struct {
-	since        time.Time
-	older, newer map[string]float64
-	goals        map[string]goal
+	indexes lag.Meter[map[string]float64]
+	goals   map[string]goal
 }
 
-// requiredIndexes returns, by queue, the log index that every copy must have now. It also updates the remembered indexes.
-func (p *progress) requiredIndexes(answers map[string]ask.Answer[node], now time.Time) map[string]float64 {
+// furthestIndexes returns the highest log index of each queue.
+func furthestIndexes(answers map[string]ask.Answer[node]) map[string]float64 {
 	furthest := map[string]float64{}
 	for _, a := range answers {
 		if a.Value != nil && a.Value.indexes != nil {
@@ -100,18 +107,15 @@ func (p *progress) requiredIndexes(answers map[string]ask.Answer[node], now time
 			}
 		}
 	}
-	if now.Sub(p.since) >= catchUpGrace {
-		p.older = p.newer
-		p.newer = furthest
-		p.since = now
-	}
-	if len(p.older) == 0 { // without history, a copy that is being filled looks like one that is a moment behind
-		return furthest
-	}
-	required := map[string]float64{}
+	return furthest
+}
+
+// requiredIndexes returns, by queue, the log index that every copy must have now: the highest of some seconds ago.
+func requiredIndexes(earlier, furthest map[string]float64) map[string]float64 {
+	required := make(map[string]float64, len(furthest))
 	for key, n := range furthest {
 		// At least 1, since a copy without any entry is empty. At most n, since a queue that was recreated begins again.
-		required[key] = min(max(p.older[key], 1), n)
+		required[key] = min(max(earlier[key], 1), n)
 	}
 	return required
 }

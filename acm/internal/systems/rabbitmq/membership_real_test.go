@@ -3,9 +3,6 @@
 package rabbitmq
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,37 +11,14 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
 	"assent.dev/assent/acm/internal/systems/common/match"
-	"assent.dev/assent/test/servers"
+	"assent.dev/assent/acm/internal/systems/rabbitmq/rabbitmqtest"
 	"assent.dev/assent/test/wait"
 )
 
-// startStandalone runs three nodes of RabbitMQ 4, each a cluster of its own. They keep their metadata in Khepri.
-func startStandalone(t *testing.T) (c *ct.Cluster, run func(index int, script string, arguments ...string)) {
-	home, err := servers.Dir("rabbitmq")
-	require.NoError(t, err)
-	c = &ct.Cluster{T: t, Set: "mq", Network: "127.0.180", Collector: Kind("")(ct.Application, nil)}
-	t.Cleanup(c.Collector.Close)
-	startMapper(t, c)
-	dir := t.TempDir()
-	command := func(i int, script string, arguments ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(home, "lib", "rabbitmq", "sbin", script), arguments...)
-		cmd.Env = append(environment(c, filepath.Join(dir, c.Pod(i)), i), "PATH="+filepath.Join(home, "bin")+":"+os.Getenv("PATH"))
-		return cmd
-	}
-	for i := range 3 {
-		configure(t, c, filepath.Join(dir, c.Pod(i)), i, 0)
-	}
-	c.Command = func(i int) *exec.Cmd { return command(i, "rabbitmq-server") }
-	c.Start(0, 1, 2)
-	return c, func(i int, script string, arguments ...string) {
-		t.Log(script, arguments)
-		out, err := command(i, script, arguments...).CombinedOutput()
-		require.NoError(t, err, "%s", out)
-	}
-}
-
 func TestRealMembership(t *testing.T) {
-	c, run := startStandalone(t)
+	c, run := rabbitmqtest.StartStandalone(t)
+	c.Collector = Kind("")(ct.Application, nil)
+	t.Cleanup(c.Collector.Close)
 	all := c.Pods(0, 1, 2)
 
 	t.Run("two clusters", func(t *testing.T) {
@@ -53,7 +27,7 @@ func TestRealMembership(t *testing.T) {
 		for i := range 3 {
 			wait.For(t, "the end of the start", func() bool { return strings.Contains(c.Log(i), "Server startup complete") })
 		}
-		run(1, "rabbitmqctl", "join_cluster", nodeName(c, 0))
+		run(1, "rabbitmqctl", "join_cluster", rabbitmqtest.NodeName(c, 0))
 		f = c.Until("two nodes and one", all, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 2 && len(ct.Raw(f, "apart").([]any)) == 1 })
 		require.Equal(t, match.OtherCluster, f.Members["mq-2"].Unknown["shards"])
 	})
@@ -65,8 +39,8 @@ func TestRealMembership(t *testing.T) {
 
 	t.Run("a member without a vote is online", func(t *testing.T) {
 		declare(t, c, "orders")
-		run(2, "rabbitmqctl", "join_cluster", nodeName(c, 0))
-		run(0, "rabbitmq-queues", "add_member", "orders", nodeName(c, 2), "--membership", "non_voter")
+		run(2, "rabbitmqctl", "join_cluster", rabbitmqtest.NodeName(c, 0))
+		run(0, "rabbitmq-queues", "add_member", "orders", rabbitmqtest.NodeName(c, 2), "--membership", "non_voter")
 		f := c.Until("three copies", all, func(f *facts.Facts) bool { return complete(f) && critical(f)["mq-2"] == false && len(critical(f)) == 3 })
 		require.Equal(t, map[string]any{"mq-0": true, "mq-1": true, "mq-2": false}, critical(f), "only this tells that both voters are needed")
 		require.Empty(t, f.Members["mq-2"].Unknown["shards"])
@@ -75,8 +49,8 @@ func TestRealMembership(t *testing.T) {
 	t.Run("a node without a pod", func(t *testing.T) {
 		c.Kill(2)
 		f := c.Until("a copy that is missed", c.Pods(0, 1), func(f *facts.Facts) bool { return f.Shards[orders] != nil && len(f.Shards[orders].InSync) == 2 })
-		require.Equal(t, []string{"mq-0", "mq-1", nodeName(c, 2)}, f.Shards[orders].Replicas)
-		missed := f.Members[nodeName(c, 2)]
+		require.Equal(t, []string{"mq-0", "mq-1", rabbitmqtest.NodeName(c, 2)}, f.Shards[orders].Replicas)
+		missed := f.Members[rabbitmqtest.NodeName(c, 2)]
 		require.True(t, ct.Is(missed.Voter) && ct.IsNot(missed.Healthy))
 	})
 }

@@ -3,7 +3,6 @@
 package rabbitmq
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,7 +17,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/collecttest"
-	"assent.dev/assent/test/child"
+	"assent.dev/assent/acm/internal/systems/rabbitmq/rabbitmqtest"
 	"assent.dev/assent/test/wait"
 )
 
@@ -29,62 +28,18 @@ func startNodes(t *testing.T) (c *collecttest.Cluster, dir string) {
 	t.Helper()
 	require.FileExists(t, scripts+"rabbitmq-server", "as root: apt-get install --no-install-recommends rabbitmq-server")
 	c = &collecttest.Cluster{T: t, Set: "mq", Network: network, Collector: Kind("")(decision.ApplicationRef{}, nil)}
-	startMapper(t, c)
+	rabbitmqtest.StartMapper(t, c)
 	dir = t.TempDir()
 	for i := range 3 {
-		configure(t, c, filepath.Join(dir, c.Pod(i)), i, 3)
+		rabbitmqtest.Configure(t, c, filepath.Join(dir, c.Pod(i)), i, 3)
 	}
 	c.Command = func(i int) *exec.Cmd {
 		cmd := exec.Command(scripts + "rabbitmq-server")
-		cmd.Env = environment(c, filepath.Join(dir, c.Pod(i)), i)
+		cmd.Env = rabbitmqtest.Environment(c, filepath.Join(dir, c.Pod(i)), i)
 		return cmd
 	}
 	c.Start(0, 1, 2)
 	return c, dir
-}
-
-func startMapper(t *testing.T, c *collecttest.Cluster) {
-	t.Helper()
-	mapper := exec.Command(collecttest.Need(t, "epmd", "erlang-base"))
-	mapper.Env = append(os.Environ(), "ERL_EPMD_ADDRESS="+strings.Join([]string{c.Address(0), c.Address(1), c.Address(2)}, ","))
-	running, err := child.Start(mapper)
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		_ = mapper.Process.Kill() //nolint:errcheck // already gone is fine
-		<-running.Exited
-	})
-}
-
-func nodeName(c *collecttest.Cluster, i int) string {
-	return fmt.Sprintf("rabbit%d@%s", i+1, c.Address(i))
-}
-
-// configure writes the files of a node that looks for so many peers.
-func configure(t *testing.T, c *collecttest.Cluster, dir string, i, peers int) {
-	t.Helper()
-	lines := []string{
-		"listeners.tcp.1 = " + c.Address(i) + ":5672", "management.tcp.ip = " + c.Address(i), "management.tcp.port = 15672",
-		"prometheus.tcp.ip = " + c.Address(i),
-		"cluster_formation.peer_discovery_backend = classic_config", "cluster_partition_handling = pause_minority", "net_ticktime = 10",
-		"vm_memory_high_watermark.absolute = 256MB", "disk_free_limit.absolute = 50MB",
-	}
-	for j := range peers {
-		lines = append(lines, fmt.Sprintf("cluster_formation.classic_config.nodes.%d = %s", j+1, nodeName(c, j)))
-	}
-	require.NoError(t, os.Mkdir(dir, 0o755))
-	for name, text := range map[string]string{
-		".erlang.cookie": "COLLECTOR", "enabled_plugins": "[rabbitmq_management,rabbitmq_prometheus].", "rabbitmq.conf": strings.Join(lines, "\n") + "\n",
-	} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o400))
-	}
-}
-
-func environment(c *collecttest.Cluster, dir string, i int) []string {
-	return append(os.Environ(), "HOME="+dir, "RABBITMQ_NODENAME="+nodeName(c, i), "RABBITMQ_USE_LONGNAME=true", fmt.Sprintf("RABBITMQ_DIST_PORT=%d", 25771+i),
-		"RABBITMQ_CONF_ENV_FILE=/dev/null", "RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq.conf", "RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/enabled_plugins",
-		"RABBITMQ_MNESIA_BASE="+dir+"/mnesia", "RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_LOGS=-", "RABBITMQ_PID_FILE="+dir+"/pid",
-		"ERL_CRASH_DUMP="+dir+"/crash.dump",
-		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {"+strings.ReplaceAll(c.Address(i), ".", ",")+"} +S 1:1 +sbwt none")
 }
 
 // declare makes a quorum queue through the first node.
@@ -135,7 +90,7 @@ func TestRealRabbitMQAnswersAsRecorded(t *testing.T) {
 }
 
 func mirrored(t *testing.T, c *collecttest.Cluster, all *facts.Snapshot) {
-	require.Equal(t, http.StatusCreated, send(t, c, http.MethodPut, "queues/%2f/mail", `{"durable":true,"node":"`+nodeName(c, 0)+`"}`))
+	require.Equal(t, http.StatusCreated, send(t, c, http.MethodPut, "queues/%2f/mail", `{"durable":true,"node":"`+rabbitmqtest.NodeName(c, 0)+`"}`))
 	require.Equal(t, http.StatusOK, send(t, c, http.MethodPost, "exchanges/%2f/amq.default/publish",
 		`{"routing_key":"mail","payload":"a","payload_encoding":"string","properties":{"delivery_mode":2}}`))
 	mail := func(replicas, inSync int) func(*facts.Facts) bool {
@@ -227,7 +182,7 @@ func wipedNode(t *testing.T, c *collecttest.Cluster, dir string, all *facts.Snap
 	wait.Never(t, 10*time.Second, "the copy fills by itself", filled)
 	// What the README tells people who do not want to wait for the next message.
 	command := exec.Command(scripts+"rabbitmq-queues", "reclaim_quorum_memory", "orders")
-	command.Env = environment(c, filepath.Join(dir, c.Pod(i)), i)
+	command.Env = rabbitmqtest.Environment(c, filepath.Join(dir, c.Pod(i)), i)
 	out, err := command.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	c.Until("it has a copy", all, complete)

@@ -24,6 +24,7 @@ type cluster struct {
 	view *client.View
 	// several is true if nodes of different clusters answer.
 	several bool
+	offsets *offsets
 }
 
 // disagreement is the reason for unknown facts while there is no agreed view.
@@ -214,7 +215,7 @@ func (g *cluster) setRoleAndLag(m *facts.Member, t *node) {
 	default:
 		m.Role = facts.RoleFollower
 		if master := g.liveMaster(v.Self.Master); master != nil {
-			setLag(m, t.Value.Server, master.Value.Server)
+			g.offsets.setLag(m, t.Value.Server, master.Value.Server)
 		} else {
 			m.SetUnknown(noMaster, "caught_up", "lag")
 		}
@@ -253,7 +254,7 @@ func (g *cluster) buildShard(master string, last *facts.Shard) *facts.Shard {
 			continue
 		}
 		s.Replicas = append(s.Replicas, t.pod)
-		if leader != nil && t.Value != nil && t.Value.InSync(leader.Value.Server) {
+		if leader != nil && t.Value != nil && g.offsets.isInSync(t.Value.Server, leader.Value.Server) {
 			s.InSync = append(s.InSync, t.pod)
 		}
 	}

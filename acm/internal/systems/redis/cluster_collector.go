@@ -21,13 +21,16 @@ type clusterCollector struct {
 	known map[string]string
 	mixed match.Mixed
 	// shards are those of the last collection.
-	shards map[string]*facts.Shard
+	shards  map[string]*facts.Shard
+	offsets offsets
 }
 
 // ClusterKind returns the constructor of collectors for a Redis Cluster. The credentials are below dir: see client.Secrets.
 func ClusterKind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		return &clusterCollector{access: accessTo(dir, a, settings), known: map[string]string{}, mixed: match.Mixed{}}
+		c := &clusterCollector{access: accessTo(dir, a, settings), known: map[string]string{}, mixed: match.Mixed{}}
+		c.offsets.Window = collectorapi.MaxLag(settings)
+		return c
 	}
 }
 
@@ -39,18 +42,20 @@ type node struct {
 
 // Collect queries the server of every running pod in parallel, and returns the facts. It never fails as a whole: a server that does not
 // answer is unknown.
-func (c *clusterCollector) Collect(ctx context.Context, s *facts.Snapshot, _ time.Time) (*facts.Facts, error) {
+func (c *clusterCollector) Collect(ctx context.Context, s *facts.Snapshot, now time.Time) (*facts.Facts, error) {
 	var targets []*node
 	for pod, answer := range askServers(ctx, c.access, s, client.AskMember) {
 		targets = append(targets, &node{pod, answer})
 	}
-	return c.buildFacts(targets), nil
+	return c.buildFacts(targets, now), nil
 }
 
 // buildFacts converts the answers to facts.
-func (c *clusterCollector) buildFacts(targets []*node) *facts.Facts {
+func (c *clusterCollector) buildFacts(targets []*node, now time.Time) *facts.Facts {
 	slices.SortFunc(targets, func(a, b *node) int { return cmp.Compare(a.pod, b.pod) })
+	c.offsets.Begin(now)
 	g := newCluster(targets, c.known)
+	g.offsets = &c.offsets
 	c.shards = g.buildShards(c.shards)
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Shards: c.shards, Raw: g.rawFacts(c.shards)}
 	answered := map[string]bool{}
@@ -58,6 +63,7 @@ func (c *clusterCollector) buildFacts(targets []*node) *facts.Facts {
 		f.Members[t.pod] = g.buildMember(t)
 		answered[t.pod] = t.clusterView() != nil
 	}
+	f.WarmingUp = c.offsets.WarmingUp()
 	c.mixed.Observe(answered, g.several)
 	for pod := range c.mixed {
 		if g.several {

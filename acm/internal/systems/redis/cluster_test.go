@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -82,7 +83,7 @@ func pods(indices ...int) []string {
 func raw(f *facts.Facts) map[string]any { return f.Raw.(map[string]any) }
 
 func TestAllIsWellInACluster(t *testing.T) {
-	f := newClusterCollector().buildFacts(replies(t, "steady"))
+	f := newClusterCollector().factsOf(replies(t, "steady"))
 	require.Equal(t, map[string]*facts.Shard{
 		first:  shard(0, 1, pods(0, 4), pods(0, 4)...),
 		second: shard(1, 1, pods(1, 5), pods(1, 5)...),
@@ -104,7 +105,7 @@ func TestAllIsWellInACluster(t *testing.T) {
 }
 
 func TestAReplicaThatReceivesAFullCopyIsNotInSync(t *testing.T) {
-	f := newClusterCollector().buildFacts(replies(t, "full_copy"))
+	f := newClusterCollector().factsOf(replies(t, "full_copy"))
 	require.Equal(t, shard(2, 1, pods(2), pods(2, 3)...), f.Shards[third])
 	require.True(t, *f.Members[pod(3)].Healthy)
 	require.False(t, *f.Members[pod(3)].CaughtUp)
@@ -113,19 +114,19 @@ func TestAReplicaThatReceivesAFullCopyIsNotInSync(t *testing.T) {
 
 func TestAReplicaWithTheFlagNofailoverDoesNotTakeOver(t *testing.T) {
 	targets := replies(t, "steady")
-	require.NotContains(t, raw(newClusterCollector().buildFacts(targets)), "irreplaceable")
+	require.NotContains(t, raw(newClusterCollector().factsOf(targets)), "irreplaceable")
 	targets[4].Value.View.Self.Flags = append(targets[4].Value.View.Self.Flags, "nofailover")
-	require.Equal(t, []any{pod(0)}, raw(newClusterCollector().buildFacts(targets))["irreplaceable"])
+	require.Equal(t, []any{pod(0)}, raw(newClusterCollector().factsOf(targets))["irreplaceable"])
 }
 
 func TestOfTwoClustersNoneIsBelieved(t *testing.T) {
 	c, targets := newClusterCollector(), replies(t, "steady")
-	c.buildFacts(targets)
+	c.factsOf(targets)
 	alone, err := client.ReadView("cluster_state:ok\ncluster_slots_assigned:16384\ncluster_current_epoch:9",
 		"ff 127.0.21.6:6379@16379 myself,master - 0 0 9 connected 0-16383")
 	require.NoError(t, err)
 	targets[5].Value.View = alone
-	f := c.buildFacts(targets)
+	f := c.factsOf(targets)
 	require.Equal(t, shard(-1, 1, pods(0, 4), pods(0, 4)...), f.Shards[first], "whoever has data keeps it")
 	require.Nil(t, f.Members[pod(0)].Voter)
 	require.Contains(t, raw(f), "disagree")
@@ -140,36 +141,36 @@ func TestSecondCluster(t *testing.T) {
 	targets = append(targets, stranger)
 
 	t.Run("no majority among the pods", func(t *testing.T) {
-		f := c.buildFacts(targets)
+		f := c.factsOf(targets)
 		require.Nil(t, f.Shards)
 		require.Nil(t, f.Members[pod(6)].Voter)
 	})
 	t.Run("stopped", func(t *testing.T) {
 		stranger.Answer = ask.Answer[client.Member]{Refused: ask.NotListening}
 		targets[5].Answer = stranger.Answer
-		f := c.buildFacts(targets)
+		f := c.factsOf(targets)
 		require.Contains(t, f.Members[pod(6)].Unknown["shards"], "another cluster")
 		require.Empty(t, f.Members[pod(5)].Unknown["shards"])
 	})
 }
 
 func TestSlotsThatMoveAreSeen(t *testing.T) {
-	f := newClusterCollector().buildFacts(replies(t, "slots_move"))
+	f := newClusterCollector().factsOf(replies(t, "slots_move"))
 	require.Equal(t, []any{pod(0), pod(1)}, raw(f)["moving"])
 	require.Equal(t, pod(0), f.Shards[first].Leader, "they are where they were until the last step")
 }
 
 func TestAMasterThatDiedLeadsNothingAndItsDataIsWhereItWas(t *testing.T) {
 	c := newClusterCollector()
-	c.buildFacts(replies(t, "steady"))
-	f := c.buildFacts(replies(t, "master_gone"))
+	c.factsOf(replies(t, "steady"))
+	f := c.factsOf(replies(t, "master_gone"))
 	require.Equal(t, shard(-1, 1, pods(1, 5), pods(1, 5)...), f.Shards[second])
 	require.False(t, *f.Members[pod(1)].Healthy)
 	require.True(t, *f.Members[pod(1)].Voter, "the others count on it")
 	require.Nil(t, f.Members[pod(5)].CaughtUp)
 	require.Contains(t, f.Members[pod(5)].Unknown["caught_up"], "no master")
 
-	f = c.buildFacts(replies(t, "taken_over"))
+	f = c.factsOf(replies(t, "taken_over"))
 	require.Equal(t, shard(5, 1, pods(5), pods(1, 5)...), f.Shards[second], "the dead one still has a copy")
 	require.False(t, *f.Members[pod(1)].Voter)
 	require.True(t, *f.Members[pod(5)].Voter)
@@ -180,7 +181,7 @@ func TestAnOldMasterThatIsBackIsNotBelieved(t *testing.T) {
 	require.True(t, all[0].clusterView().Self.IsMasterWithSlots())
 	require.True(t, all[4].clusterView().Self.IsMasterWithSlots())
 	require.Equal(t, all[0].clusterView().Self.Slots, all[4].clusterView().Self.Slots)
-	f := newClusterCollector().buildFacts(all)
+	f := newClusterCollector().factsOf(all)
 	require.Equal(t, pod(4), f.Shards[first].Leader)
 	require.False(t, *f.Members[pod(0)].CaughtUp)
 	require.False(t, *f.Members[pod(0)].Voter)
@@ -189,7 +190,7 @@ func TestAnOldMasterThatIsBackIsNotBelieved(t *testing.T) {
 
 func TestWithoutAMajorityOfTheMastersNothingNewIsBelieved(t *testing.T) {
 	c := newClusterCollector()
-	f := c.buildFacts(replies(t, "masters_lost"))
+	f := c.factsOf(replies(t, "masters_lost"))
 	require.Nil(t, f.Shards, "they were never seen")
 	require.Equal(t, disagreement, raw(f)["disagree"])
 	require.Len(t, raw(f)["not_ok"], 4)
@@ -198,15 +199,15 @@ func TestWithoutAMajorityOfTheMastersNothingNewIsBelieved(t *testing.T) {
 		require.Equal(t, i < 4, *f.Members[pod(i)].Healthy)
 		require.Empty(t, f.Members[pod(i)].Role)
 	}
-	c.buildFacts(replies(t, "one_removed"))
-	f = c.buildFacts(replies(t, "masters_lost"))
+	c.factsOf(replies(t, "one_removed"))
+	f = c.factsOf(replies(t, "masters_lost"))
 	require.Equal(t, shard(-1, 1, pods(0, 4), pods(0, 4)...), f.Shards[first])
-	f = c.buildFacts(replies(t, "masters_lost")[1:])
+	f = c.factsOf(replies(t, "masters_lost")[1:])
 	require.Equal(t, shard(-1, 1, pods(4), pods(4)...), f.Shards[first], "nobody is remembered whose pod is gone")
 }
 
 func TestANodeThatTheOthersForgotHoldsNothing(t *testing.T) {
-	f := newClusterCollector().buildFacts(replies(t, "one_removed"))
+	f := newClusterCollector().factsOf(replies(t, "one_removed"))
 	for id, s := range f.Shards {
 		require.NotContains(t, s.Replicas, pod(3), id)
 	}
@@ -220,7 +221,7 @@ func TestANodeWithoutSlotsOrMasterIsNotCaughtUp(t *testing.T) {
 	all := replies(t, "steady")
 	self := all[3].clusterView().Self
 	self.Master, self.Flags = "", []string{"myself", "master"}
-	m := newClusterCollector().buildFacts(all).Members[pod(3)]
+	m := newClusterCollector().factsOf(all).Members[pod(3)]
 	require.Equal(t, facts.RoleObserver, m.Role)
 	require.False(t, *m.CaughtUp)
 }
@@ -238,9 +239,9 @@ func TestAMasterThatTheOthersHaveGivenUpDoesNotLead(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			c, all := newClusterCollector(), replies(t, "steady")
-			c.buildFacts(replies(t, "steady"))
+			c.factsOf(replies(t, "steady"))
 			change(all)
-			f := c.buildFacts(all)
+			f := c.factsOf(all)
 			require.Empty(t, f.Shards[first].Leader)
 			require.Equal(t, pods(0, 4), f.Shards[first].InSync, "as it was last seen")
 			require.NotEqual(t, new(true), f.Members[pod(4)].CaughtUp)
@@ -252,7 +253,7 @@ func TestWhatAServerDoesNotTellIsUnknownWithTheReason(t *testing.T) {
 	all := replies(t, "steady")
 	all[3].Answer = ask.Answer[client.Member]{Failure: "no answer within 1s"}
 	all[4].Value.View, all[4].Value.Failure = nil, "CLUSTER INFO: ERR This instance has cluster support disabled"
-	f := newClusterCollector().buildFacts(all)
+	f := newClusterCollector().factsOf(all)
 	for _, field := range []string{"healthy", "role", "caught_up", "lag", "voter"} {
 		require.NotEmpty(t, f.Members[pod(3)].Unknown[field], field)
 	}
@@ -260,7 +261,7 @@ func TestWhatAServerDoesNotTellIsUnknownWithTheReason(t *testing.T) {
 	for _, field := range []string{"role", "caught_up", "lag", "shards"} {
 		require.Contains(t, f.Members[pod(4)].Unknown[field], "cluster support disabled", field)
 	}
-	f = newClusterCollector().buildFacts(all[3:5])
+	f = newClusterCollector().factsOf(all[3:5])
 	require.NotContains(t, raw(f), "not_ok", "unknown is absent")
 }
 
@@ -274,7 +275,7 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 	c := newClusterCollector()
 	found, shown := map[string]*facts.Facts{}, map[string]map[string]*facts.Pod{}
 	for _, name := range []string{"steady", "full_copy", "slots_move", "master_gone", "taken_over", "old_master_back", "one_removed", "masters_lost"} {
-		found[name], shown[name] = c.buildFacts(replies(t, name)), map[string]*facts.Pod{}
+		found[name], shown[name] = c.factsOf(replies(t, name)), map[string]*facts.Pod{}
 		for i := range 6 {
 			p := &facts.Pod{
 				Set: "redis-cluster", Index: i, Revision: "r1", Node: fmt.Sprintf("node-%d", i), Zone: string(rune('a' + i%3)), Groups: map[string]string{},
@@ -297,17 +298,17 @@ func TestTheFactsThatTheBundleEvaluates(t *testing.T) {
 
 func TestUnknownSlots(t *testing.T) {
 	t.Run("a silent pod beside a master without a pod", func(t *testing.T) {
-		f := newClusterCollector().buildFacts(replies(t, "master_gone"))
+		f := newClusterCollector().factsOf(replies(t, "master_gone"))
 		require.Contains(t, f.Members[pod(1)].Unknown["shards"], second)
 		require.Empty(t, f.Members[pod(0)].Unknown["shards"])
 	})
 	t.Run("a silent pod whose node is known", func(t *testing.T) {
 		c := newClusterCollector()
-		c.buildFacts(replies(t, "steady"))
-		require.Empty(t, c.buildFacts(replies(t, "master_gone")).Members[pod(1)].Unknown["shards"])
+		c.factsOf(replies(t, "steady"))
+		require.Empty(t, c.factsOf(replies(t, "master_gone")).Members[pod(1)].Unknown["shards"])
 	})
 	t.Run("a silent pod while all masters have one", func(t *testing.T) {
-		f := newClusterCollector().buildFacts(replies(t, "taken_over"))
+		f := newClusterCollector().factsOf(replies(t, "taken_over"))
 		require.Empty(t, f.Members[pod(1)].Unknown["shards"])
 	})
 	t.Run("a master that the others have forgotten", func(t *testing.T) {
@@ -318,6 +319,11 @@ func TestUnknownSlots(t *testing.T) {
 				other.Value.View.Nodes = slices.DeleteFunc(other.Value.View.Nodes, func(n *client.Node) bool { return n.ID == forgotten })
 			}
 		}
-		require.Contains(t, newClusterCollector().buildFacts(all).Members[pod(1)].Unknown["shards"], second)
+		require.Contains(t, newClusterCollector().factsOf(all).Members[pod(1)].Unknown["shards"], second)
 	})
+}
+
+// factsOf is a collection that knows nothing of earlier offsets.
+func (c *clusterCollector) factsOf(targets []*node) *facts.Facts {
+	return c.buildFacts(targets, time.Time{})
 }

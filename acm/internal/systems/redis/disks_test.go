@@ -42,7 +42,7 @@ func TestFirstAppendOnlyFile(t *testing.T) {
 		t.Run(name+" in a cluster", func(t *testing.T) {
 			all := replies(t, "steady")
 			maps.Copy(all[3].Value.Info, info)
-			require.Equal(t, new(c.caughtUp), newClusterCollector().buildFacts(all).Members[pod(3)].CaughtUp)
+			require.Equal(t, new(c.caughtUp), newClusterCollector().factsOf(all).Members[pod(3)].CaughtUp)
 		})
 		t.Run(name+" in plain replication", func(t *testing.T) {
 			asked := askedWith(t, "role:slave\nslave_repl_offset:1\n"+firstRewrite+c.changes)

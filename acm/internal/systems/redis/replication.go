@@ -18,24 +18,30 @@ import (
 func ReplicationKind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
 		to := accessTo(dir, a, settings)
-		return replicas.Collector(func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
+		query := func(ctx context.Context, p *facts.Pod) (*client.Replication, error) {
 			address := ask.Address(p, portAnnotation, to.port)
-			c := to.secrets.Server(address)
-			defer c.Close()
-			r, err := client.AskReplication(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			inEmptyDir, err := client.InEmptyDir(ctx, c, p)
-			if err != nil {
-				return nil, err
-			}
-			r.Volatile = r.Volatile || inEmptyDir
-			login, err := to.secrets.To(address).Whole()
-			r.ConnectionSettings = [2]any{login, p.Annotations[portAnnotation]}
-			return r, err
-		}, serverOf)
+			return askProcess(ctx, to, p, address, to.secrets.Server, func(c *client.Client) (*client.Replication, error) {
+				return to.readReplication(ctx, c, p, address)
+			})
+		}
+		return replicas.Collector(query, serverOf, collectorapi.MaxLag(settings), to.Close)
 	}
+}
+
+// readReplication reads the state of the pod's server at the address.
+func (a access) readReplication(ctx context.Context, c *client.Client, p *facts.Pod, address string) (*client.Replication, error) {
+	r, err := client.AskReplication(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	inEmptyDir, err := client.InEmptyDir(ctx, c, p)
+	if err != nil {
+		return nil, err
+	}
+	r.Volatile = r.Volatile || inEmptyDir
+	login, err := a.secrets.To(address).Whole()
+	r.ConnectionSettings = [2]any{login, p.Annotations[portAnnotation]}
+	return r, err
 }
 
 // serverOf converts a server's answer for package replicas.

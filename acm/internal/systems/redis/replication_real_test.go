@@ -43,7 +43,7 @@ func realReplication(t *testing.T, program, appendonly string) (c *ct.Cluster, d
 }
 
 func TestRealReplicationAnswersAsRecorded(t *testing.T) {
-	t.Run("Redis", func(t *testing.T) { replicate(t, ct.Need(t, "redis-server", "redis-server"), replication) })
+	t.Run("Redis", func(t *testing.T) { replicate(t, ct.Need(t, "redis-server"), replication) })
 	t.Run("Valkey", func(t *testing.T) {
 		home, err := installed.Dir("valkey")
 		require.NoError(t, err)
@@ -70,7 +70,7 @@ func replicate(t *testing.T, program string, replay func(secrets string) ct.Repl
 }
 
 func TestRealReplicasCopyTheEmptinessOfAPrimaryThatWritesNothing(t *testing.T) {
-	c, do := realReplication(t, ct.Need(t, "redis-server", "redis-server"), "no")
+	c, do := realReplication(t, ct.Need(t, "redis-server"), "no")
 	secrets, _ := ct.Login(t, "", replicastest.Password)
 	recorder, pods := replication(secrets).Recorder(t), c.Pods(0, 1)
 	c.Collector = recorder

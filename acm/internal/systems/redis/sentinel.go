@@ -31,11 +31,14 @@ type group struct {
 	master *target
 	// selfDeclared are the pods whose servers report the role master.
 	selfDeclared []any
+	offsets      *offsets
 }
 
 // buildFacts converts the answers to facts.
 func (c *sentinelCollector) buildFacts(targets []*target, now time.Time) *facts.Facts {
+	c.offsets.Begin(now)
 	g := newGroup(targets, c.known)
+	g.offsets = &c.offsets
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: g.rawFacts()}
 	for _, t := range g.targets {
 		f.Members[t.pod] = g.buildMember(t)
@@ -50,6 +53,7 @@ func (c *sentinelCollector) buildFacts(targets []*target, now time.Time) *facts.
 	if c.shard != nil {
 		f.Shards = map[string]*facts.Shard{shardID: c.shard}
 	}
+	f.WarmingUp = c.offsets.WarmingUp()
 	return f
 }
 
@@ -197,7 +201,7 @@ func (g *group) setRoleAndLag(m *facts.Member, t *target) {
 		m.SetUnknown(noMaster, "lag", "caught_up")
 		return
 	}
-	setLag(m, s, g.master.server.Value)
+	g.offsets.setLag(m, s, g.master.server.Value)
 	m.CaughtUp = new(*m.CaughtUp && g.sentinelAgrees(t))
 }
 
@@ -241,7 +245,7 @@ func (g *group) buildShard(last *facts.Shard) *facts.Shard {
 			}
 			continue
 		}
-		if s := t.server.Value; s != nil && s.InSync(g.master.server.Value) {
+		if s := t.server.Value; s != nil && g.offsets.isInSync(s, g.master.server.Value) {
 			shard.InSync = append(shard.InSync, t.pod)
 		}
 	}
@@ -267,7 +271,7 @@ func (g *group) hasIrreplaceableMaster() bool {
 	hasReplicaInSync := false
 	for _, t := range g.targets {
 		s := t.server.Value
-		if s == nil || t == g.master || !s.InSync(g.master.server.Value) {
+		if s == nil || t == g.master || !g.offsets.isInSync(s, g.master.server.Value) {
 			continue
 		}
 		if s.Info["slave_priority"] != "0" {

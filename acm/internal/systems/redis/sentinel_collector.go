@@ -29,12 +29,15 @@ type sentinelCollector struct {
 	// shard is the one that was last seen with a master.
 	shard    *facts.Shard
 	election election.Tracker
+	offsets  offsets
 }
 
 // Kind returns the constructor of collectors for servers with Sentinels. The credentials are below dir: see client.Secrets.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		return &sentinelCollector{access: accessTo(dir, a, settings), application: a.Name, known: map[string]string{}}
+		c := &sentinelCollector{access: accessTo(dir, a, settings), application: a.Name, known: map[string]string{}}
+		c.offsets.Window = collectorapi.MaxLag(settings)
+		return c
 	}
 }
 
@@ -62,9 +65,10 @@ func (c *sentinelCollector) queryPods(ctx context.Context, s *facts.Snapshot) []
 	var asked recovery.Group
 	asked.Go(func() { servers = askServers(ctx, c.access, s, client.AskServer) })
 	sentinels := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*client.Watch, error) {
-		sentinel := c.secrets.Sentinel(ask.Address(p, sentinelAnnotation, defaultSentinelPort))
-		defer sentinel.Close()
-		return client.AskSentinel(ctx, sentinel, c.application)
+		address := ask.Address(p, sentinelAnnotation, defaultSentinelPort)
+		return askProcess(ctx, c.access, p, address, c.secrets.Sentinel, func(sentinel *client.Client) (*client.Watch, error) {
+			return client.AskSentinel(ctx, sentinel, c.application)
+		})
 	})
 	asked.Wait()
 	var targets []*target

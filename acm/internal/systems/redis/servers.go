@@ -7,6 +7,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 	"assent.dev/assent/acm/internal/systems/redis/client"
 )
 
@@ -19,14 +20,28 @@ const (
 type access struct {
 	port    int
 	secrets client.Secrets
+	clients *ask.Connections[*client.Client]
 }
 
 func accessTo(dir string, a decision.ApplicationRef, settings map[string]any) access {
-	return access{collectorapi.Port(settings, defaultPort), client.Secrets{Folder: collectorapi.Credentials(dir, a, settings), Namespace: a.Namespace}}
+	secrets := client.Secrets{Folder: collectorapi.Credentials(dir, a, settings), Namespace: a.Namespace}
+	return access{port: collectorapi.Port(settings, defaultPort), secrets: secrets, clients: &ask.Connections[*client.Client]{}}
 }
 
-// Close has nothing to free.
-func (access) Close() {}
+// Close frees the connections.
+func (a access) Close() { a.clients.Close() }
+
+// askProcess calls query with a client of the pod's process at the address. newClient is called unless one is kept.
+func askProcess[T any](
+	ctx context.Context, a access, p *facts.Pod, address string, newClient func(string) *client.Client, query func(*client.Client) (*T, error),
+) (found *T, _ error) {
+	open := func() (*client.Client, error) { return newClient(address), nil }
+	err := a.clients.Use(ctx, p, address, open, func(c *client.Client) (err error) {
+		found, err = query(c)
+		return err
+	})
+	return found, err
+}
 
 // serverAnswer is a pointer to an answer that includes a client.Server.
 type serverAnswer[T any] interface {
@@ -39,17 +54,17 @@ func askServers[T any, A serverAnswer[T]](
 	ctx context.Context, a access, s *facts.Snapshot, query func(context.Context, *client.Client) (*T, error),
 ) map[string]ask.Answer[T] {
 	return ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*T, error) {
-		c := a.secrets.Server(ask.Address(p, portAnnotation, a.port))
-		defer c.Close()
-		answer, err := query(ctx, c)
-		if err != nil {
-			return nil, err
-		}
-		inEmptyDir, err := client.InEmptyDir(ctx, c, p)
-		if inEmptyDir {
-			A(answer).MarkVolatile()
-		}
-		return answer, err
+		return askProcess(ctx, a, p, ask.Address(p, portAnnotation, a.port), a.secrets.Server, func(c *client.Client) (*T, error) {
+			answer, err := query(ctx, c)
+			if err != nil {
+				return nil, err
+			}
+			inEmptyDir, err := client.InEmptyDir(ctx, c, p)
+			if inEmptyDir {
+				A(answer).MarkVolatile()
+			}
+			return answer, err
+		})
 	})
 }
 
@@ -63,11 +78,21 @@ func setLoadAndDisk(m *facts.Member, s *client.Server) {
 
 const noMaster = "there is no master to compare with"
 
+// offsets remembers how far the masters were in earlier collections.
+type offsets struct{ lag.Meter[int64] }
+
+// isInSync reports whether a server follows the master, and has what that had some seconds ago.
+func (o *offsets) isInSync(s, master *client.Server) bool {
+	goal := o.Goal(master.History, master.Offset)
+	_, follows := s.Lag(master)
+	return follows && goal.CaughtUp(s.Offset >= min(goal.Position, master.Offset), s.InSync(master))
+}
+
 // setLag sets lag and caught_up by comparing a server with its master.
-func setLag(m *facts.Member, s, master *client.Server) {
-	m.CaughtUp = new(s.InSync(master) && !s.WritesFirstLog())
-	if lag, follows := s.Lag(master); follows {
-		m.Lag = new(float64(lag))
+func (o *offsets) setLag(m *facts.Member, s, master *client.Server) {
+	m.CaughtUp = new(o.isInSync(s, master) && !s.WritesFirstLog())
+	if bytes, follows := s.Lag(master); follows {
+		m.Lag = new(float64(bytes))
 	} else {
 		m.Unknown["lag"] = "it is not connected to its master, or receives a full copy"
 	}

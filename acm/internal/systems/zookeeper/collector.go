@@ -9,6 +9,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 	"assent.dev/assent/acm/internal/systems/common/match"
 	"assent.dev/assent/acm/internal/systems/common/web"
 )
@@ -16,8 +17,8 @@ import (
 const (
 	defaultPort      = 2181
 	defaultAdminPort = 8080
-	// maxLag allows for what is written between two members' answers.
-	maxLag = 1000
+	// usualLag is by how many transactions a member may be behind and count as caught up at one look. Later, time decides.
+	usualLag = 1000
 
 	portAnnotation  = "assent.dev/zookeeper-port"
 	adminAnnotation = "assent.dev/zookeeper-admin-port"
@@ -44,6 +45,8 @@ type Collector struct {
 	known    map[string]string
 	mixed    match.Mixed
 	election election.Tracker
+	// zxids are the newest of earlier collections.
+	zxids lag.Meter[uint64]
 }
 
 // Kind returns the constructor of collectors. With certificates (ca.crt, tls.crt, tls.key) in the folder <dir>/<namespace>/<application> the
@@ -53,7 +56,7 @@ func Kind(dir string) collectorapi.Kind {
 		secrets := collectorapi.Credentials(dir, a, settings)
 		return &Collector{
 			port: collectorapi.Port(settings, defaultPort), words: wordClient{secrets, a.Namespace}, web: web.New(secrets, a.Namespace), known: map[string]string{},
-			mixed: match.Mixed{},
+			mixed: match.Mixed{}, zxids: lag.Meter[uint64]{Window: collectorapi.MaxLag(settings)},
 		}
 	}
 }
@@ -63,7 +66,7 @@ func (c *Collector) Collect(ctx context.Context, s *facts.Snapshot, now time.Tim
 	answers := ask.Pods(ctx, s, func(ctx context.Context, p *facts.Pod) (*server, error) {
 		return c.queryMember(ctx, ask.Address(p, portAnnotation, c.port), ask.Address(p, adminAnnotation, defaultAdminPort))
 	})
-	return c.buildFacts(answers, s.Pods(), decision.Unix(now)), nil
+	return c.buildFacts(answers, s.Pods(), now), nil
 }
 
 // Close frees the connections.

@@ -4,10 +4,14 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
+	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 	"assent.dev/assent/acm/internal/systems/common/match"
 )
 
@@ -25,13 +29,19 @@ type ensemble struct {
 	unidentified map[string]bool
 	// newest is the highest zxid of all.
 	newest uint64
+	// goal is the newest zxid of some seconds ago, in the same epoch. It is set if leader is.
+	goal lag.Goal[uint64]
 }
 
 // buildFacts converts the answers to facts.
-func (c *Collector) buildFacts(answers map[string]ask.Answer[server], pods *facts.Table[facts.Pod], now float64) *facts.Facts {
+func (c *Collector) buildFacts(answers map[string]ask.Answer[server], pods *facts.Table[facts.Pod], now time.Time) *facts.Facts {
 	e := &ensemble{answers: answers, leader: leaderOf(answers), unidentified: map[string]bool{}}
 	c.updateConfiguration(e)
 	e.matchPods(c.known, pods)
+	c.zxids.Begin(now)
+	if e.leader != "" {
+		e.goal = c.zxids.Goal(strconv.FormatUint(e.newest>>32, 10), e.newest)
+	}
 	f := &facts.Facts{Replace: true, Members: map[string]*facts.Member{}, Raw: e.rawFacts()}
 	serves := map[string]bool{}
 	for pod, a := range answers {
@@ -51,7 +61,8 @@ func (c *Collector) buildFacts(answers map[string]ask.Answer[server], pods *fact
 			Voter: new(true), Healthy: new(false), CaughtUp: new(false), Unknown: map[string]string{"role": noPod, "lag": noPod},
 		}
 	}
-	f.Election = c.observeElection(e, now)
+	f.Election = c.observeElection(e, decision.Unix(now))
+	f.WarmingUp = c.zxids.WarmingUp()
 	return f
 }
 
@@ -208,13 +219,14 @@ func (e *ensemble) setRoleAndLag(m *facts.Member, pod string, s *server) {
 		m.SetUnknown("there is no leader to compare with", "lag", "caught_up")
 		return
 	}
-	lag := lagOf(s.zxid, e.newest)
+	transactions := lagOf(s.zxid, e.newest)
 	// With leaderServes=no the leader reports no zxid (Leader.lead). It lacks nothing: in Zab, only the leader proposes transactions.
 	if s.zxidUnknown {
-		lag = 0
+		transactions = 0
 	}
-	m.Lag = &lag
-	m.CaughtUp = new(lag <= maxLag)
+	m.Lag = &transactions
+	reached := transactions <= 0 || lagOf(s.zxid, e.goal.Position) <= 0
+	m.CaughtUp = new(e.goal.CaughtUp(reached, transactions <= usualLag))
 }
 
 // lagOf returns by how many transactions of the newest epoch a zxid is behind the newest. A member reports the previous epoch until the

@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -17,9 +18,9 @@ func TestSecondEnsemble(t *testing.T) {
 		"zk-0": {Value: &server{id: "1", mode: leader, votersInSync: 1, size: 1, voters: map[string]string{"1": "zk-0"}}},
 		"zk-1": {Value: &server{mode: standalone}},
 	}
-	require.Equal(t, true, ct.Raw(c.buildFacts(answers, ct.PodsOf(answers), 1), "split"))
+	require.Equal(t, true, ct.Raw(c.buildFacts(answers, ct.PodsOf(answers), time.Unix(1, 0)), "split"))
 	answers["zk-1"] = ask.Answer[server]{Failure: "no answer within 1s"}
-	m := c.buildFacts(answers, ct.PodsOf(answers), 2).Members["zk-1"]
+	m := c.buildFacts(answers, ct.PodsOf(answers), time.Unix(2, 0)).Members["zk-1"]
 	require.Nil(t, m.Voter, "it must not pass for removed")
 	require.Equal(t, match.OtherCluster, m.Unknown["voter"])
 }

@@ -27,7 +27,7 @@ const jars = "/usr/share/java/"
 // startEnsemble runs three real members. More is said in every member's zoo.cfg; without its AdminServer only if it says so.
 func startEnsemble(t *testing.T, network string, more ...string) *collecttest.Cluster {
 	t.Helper()
-	java := collecttest.Need(t, "java", "default-jre-headless")
+	java := collecttest.Need(t, "java")
 	require.FileExists(t, jars+"zookeeper.jar", "as root: apt-get install --no-install-recommends zookeeper")
 	dir := t.TempDir()
 	c := &collecttest.Cluster{T: t, Set: "zk", Network: network, Collector: Kind("")(decision.ApplicationRef{}, nil)}
@@ -193,7 +193,7 @@ func lostQuorum(t *testing.T, c *collecttest.Cluster, all *facts.Snapshot) {
 }
 
 func TestAMemberThatWantsCertificatesIsShownThem(t *testing.T) {
-	java := collecttest.Need(t, "java", "default-jre-headless")
+	java := collecttest.Need(t, "java")
 	authority, dir, secrets := certs.New(t, "zk"), t.TempDir(), t.TempDir()
 	authority.Issue(dir, "*.zk.default.svc")
 	folder := filepath.Join(secrets, "default", "zk")

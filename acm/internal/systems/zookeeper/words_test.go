@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,7 +35,7 @@ func FuzzServer(f *testing.F) {
 		}
 		s.readMonitorValues(ask.Fields(mntr, "\t"))
 		s.readConfiguration(conf)
-		found := (&Collector{known: map[string]string{}}).buildFacts(map[string]ask.Answer[server]{"db-0": {Value: s}}, pods, 1)
+		found := (&Collector{known: map[string]string{}}).buildFacts(map[string]ask.Answer[server]{"db-0": {Value: s}}, pods, time.Unix(1, 0))
 		_, err := facts.NewStore(nil).Apply(facts.Changes{Reports: []facts.Report{{Collector: "zookeeper", OK: true, Facts: found}}}).MarshalJSON()
 		require.NoError(t, err)
 	})

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 )
@@ -23,6 +24,8 @@ const (
 	BusyRetry = 30 * time.Second
 	// confirmFor is how long a hold must last before it is written. First facts, an election and a restart of the ACM take less.
 	confirmFor = 10 * time.Second
+	// confirmCollectingFor applies instead while the ACM says that facts are on their way. A large database takes long to list its shards.
+	confirmCollectingFor = 90 * time.Second
 	// minRetry and maxRetry bound the delay between checks meanwhile. The ACM keeps collecting for longer than maxRetry.
 	minRetry = time.Second
 	maxRetry = 4 * time.Second
@@ -152,7 +155,8 @@ func Make(set *v1alpha1.LiStatefulSet, found Finding, suspicion Suspicion, now t
 	}
 	suspicion.Pod = found.Pod
 	age := now.Sub(suspicion.Since)
-	if found.Status != metav1.ConditionTrue && age < confirmFor {
+	isCollecting := found.Code == acmrequest.CodeFactsBehind && age < confirmCollectingFor
+	if found.Status != metav1.ConditionTrue && (age < confirmFor || isCollecting) {
 		return Plan{Suspicion: suspicion, Again: min(max(age, minRetry), maxRetry)}
 	}
 	conditions := slices.Clone(set.Status.Conditions)

@@ -104,6 +104,9 @@ func (s fakeFacts) Refresh() {
 	s.Apply(facts.Changes{At: now, Reports: []facts.Report{{Collector: "etcd", OK: true, AsOf: now, Facts: &facts.Facts{}}}})
 }
 
+// KeepFresh does nothing: no fake collector rests.
+func (fakeFacts) KeepFresh(time.Time) {}
+
 // Start runs an ACM until the test ends.
 func Start(t testing.TB, o Options) *ACM {
 	t.Helper()

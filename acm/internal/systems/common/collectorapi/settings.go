@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/decision"
@@ -39,6 +40,15 @@ func Port(settings map[string]any, otherwise int) int {
 		return port
 	}
 	return otherwise
+}
+
+// MaxLagSetting is the key under which a collector's settings have the manifest's max_lag_seconds, as a time.Duration.
+const MaxLagSetting = "max_lag_seconds"
+
+// MaxLag returns the manifest's max_lag_seconds, or 0 if it has none.
+func MaxLag(settings map[string]any) time.Duration {
+	window, _ := settings[MaxLagSetting].(time.Duration)
+	return window
 }
 
 // Read decodes a manifest's settings into a collector's own type, and refuses unknown keys. It skips the port, which

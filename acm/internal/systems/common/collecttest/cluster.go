@@ -36,11 +36,11 @@ type Cluster struct {
 	starting int
 }
 
-// Need returns the path of a binary. If the binary is missing, it fails the test and names the Debian package to install.
-func Need(t *testing.T, binary, debian string) string {
+// Need returns the path of a binary. If the binary is missing, it fails the test.
+func Need(t *testing.T, binary string) string {
 	t.Helper()
 	path, err := exec.LookPath(binary)
-	require.NoError(t, err, "the real server is needed; as root: apt-get install --no-install-recommends %s", debian)
+	require.NoError(t, err, "the real server is needed; `make servers` installs it, and `make test-systems` puts it on the PATH")
 	return path
 }
 

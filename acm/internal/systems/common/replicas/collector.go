@@ -10,13 +10,16 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/election"
+	"assent.dev/assent/acm/internal/systems/common/lag"
 )
 
 // Collector returns a collector that calls query for each pod, and converts each answer to a Server with describe.
-func Collector[T any](query func(context.Context, *facts.Pod) (*T, error), describe func(*T) *Server) *ask.Each[T] {
-	past := &history{}
+// maxLag is the manifest's, or 0. free closes the connections of query.
+func Collector[T any](query func(context.Context, *facts.Pod) (*T, error), describe func(*T) *Server, maxLag time.Duration, free func()) *ask.Each[T] {
+	past := &history{positions: lag.Meter[Position]{Window: maxLag}}
 	return &ask.Each[T]{
 		Query: query,
+		Free:  free,
 		Facts: func(s *facts.Snapshot, answers map[string]ask.Answer[T], now time.Time) *facts.Facts {
 			l := &topology{pods: s.Pods(), servers: map[string]*Server{}, unanswered: map[string]ask.Answer[Server]{}}
 			for pod, a := range answers {
@@ -26,6 +29,7 @@ func Collector[T any](query func(context.Context, *facts.Pod) (*T, error), descr
 					l.servers[pod] = describe(a.Value)
 				}
 			}
+			past.positions.Begin(now)
 			return l.buildFacts(past, decision.Unix(now))
 		},
 	}
@@ -40,6 +44,8 @@ type history struct {
 	// rivalPrimaries are the primaries of the last collection, if there were several.
 	rivalPrimaries []string
 	podless        podless
+	// positions are those of the primary.
+	positions lag.Meter[Position]
 }
 
 // topology is who replicates from whom, according to the answers of one collection.
@@ -60,6 +66,8 @@ type topology struct {
 	// links has the link of each replica, by pod. podlessLinks has the links of replicas without a pod, by row.
 	links        map[string]Link
 	podlessLinks map[string]podlessLink
+	// goal is where the primary was some seconds ago. It is nil if the primary has not reported its position.
+	goal *lag.Goal[Position]
 }
 
 // buildFacts returns the facts of this collection, and updates the history.
@@ -77,7 +85,11 @@ func (l *topology) buildFacts(p *history, now float64) *facts.Facts {
 		p.volatile = s.Persists != nil && !*s.Persists
 	}
 	l.findLinks(&p.podless, now)
+	if s := l.servers[l.primary]; s != nil && len(s.Ends) > 0 {
+		l.goal = new(p.positions.Goal(s.Log, s.Ends[len(s.Ends)-1]))
+	}
 	f := &facts.Facts{Replace: true, Members: l.buildMembers(&p.podless)}
+	f.WarmingUp = p.positions.WarmingUp()
 	leader := ""
 	if l.hasLivePrimary() {
 		leader = l.primary

@@ -19,7 +19,7 @@ type said = map[string]*Server
 
 // looks returns one collector's facts at a second. The pods p-0 and r-N are in the sets p and r, and have no address that a server names.
 func looks(t *testing.T) func(second int64, servers said) *facts.Facts {
-	each := Collector(nil, func(s *Server) *Server { return s })
+	each := Collector(nil, func(s *Server) *Server { return s }, 0, nil)
 	t.Cleanup(each.Close)
 	return func(second int64, servers said) *facts.Facts {
 		pods, answers := map[string]*facts.Pod{}, map[string]ask.Answer[Server]{}
@@ -81,12 +81,12 @@ func TestServersThatFollowEachOtherHaveNoPrimary(t *testing.T) {
 
 func TestAReplicaOfAReplicaIsAsFarBehindAsBoth(t *testing.T) {
 	top, middle, end := primary(), follower("p-0", Streaming), follower("r-0", Streaming)
-	top.Ends = []Position{{"1", 100}, {"2", maxLag - 50}}
+	top.Ends = []Position{{"1", 100}, {"2", usualLag - 50}}
 	middle.Source.Applied, middle.Log, middle.Ends = Position{"1", 60}, "b", []Position{{Offset: 11}}
 	end.Source.Log = "b"
 	servers := said{"p-0": top, "r-0": middle, "r-1": end}
 	f := looks(t)(0, servers)
-	require.InDelta(t, maxLag+1, *f.Members["r-1"].Lag, 0)
+	require.InDelta(t, usualLag+1, *f.Members["r-1"].Lag, 0)
 	require.Equal(t, []string{"p-0", "r-0"}, f.Shards["data"].InSync)
 
 	top.Ends, middle.Source.State = []Position{{"1", 60}}, Paused
@@ -118,7 +118,7 @@ func TestNobodyMissesAPodThatWasScaledInOrABackup(t *testing.T) {
 
 func TestAPrimaryWithoutAFreeConnectionIsNotHung(t *testing.T) {
 	look := func(failure string, replica State) *facts.Facts {
-		each := Collector(nil, func(s *Server) *Server { return s })
+		each := Collector(nil, func(s *Server) *Server { return s }, 0, nil)
 		defer each.Close()
 		pods := map[string]*facts.Pod{"p-0": {Set: "p", Phase: "Running"}, "r-0": {Set: "r", Phase: "Running"}}
 		answers := map[string]ask.Answer[Server]{"p-0": {Failure: failure}, "r-0": {Value: follower("p-0.p", replica)}}

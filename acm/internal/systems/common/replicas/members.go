@@ -134,13 +134,26 @@ func (l *topology) isLockedOut(s *Server) bool {
 func (l *topology) lagOf(pod string, s *Server) (Lag, bool) {
 	if !s.Source.LagInLink {
 		bytes, known := l.bytesBehindPrimary(s)
-		return Lag{Amount: bytes, CaughtUp: bytes <= maxLag}, known
+		return Lag{Amount: bytes, CaughtUp: known && l.keepsUp(bytes, s.Source)}, known
 	}
 	listed := l.links[pod].Lag
 	if listed == nil || l.serverOfLog(s.Source.Log) == nil {
 		return Lag{}, false
 	}
 	return *listed, true
+}
+
+// keepsUp reports whether a replica that lacks so many bytes has what the primary had some seconds ago.
+// source is the replica's, and nil for a replica without a pod.
+func (l *topology) keepsUp(bytes float64, source *Source) bool {
+	// The lag of a replica that stands still, or is delayed on purpose, decides nothing. So it is not worth watching.
+	lagDecides := source == nil || (source.State == Streaming && !source.Delayed)
+	if l.goal == nil || !lagDecides {
+		return bytes <= usualLag
+	}
+	primary := l.servers[l.primary]
+	writtenSince, _ := bytesBehind(primary.Ends, l.goal.Position)
+	return l.goal.CaughtUp(bytes <= writtenSince+primary.Slack, bytes <= usualLag)
 }
 
 // bytesBehindPrimary adds up the lag of each hop from the primary to the replica. It returns false if a hop's lag is unknown.
@@ -200,6 +213,6 @@ func (l *topology) podlessMember(s podlessLink) *facts.Member {
 		return m
 	}
 	m.Lag = &lag
-	m.CaughtUp = new(lag <= maxLag)
+	m.CaughtUp = new(l.keepsUp(lag, nil))
 	return m
 }

@@ -33,6 +33,8 @@ type Server struct {
 	Log string
 	// Ends are the end positions of the newest files of Log, oldest first.
 	Ends []Position
+	// Slack is by how many bytes the last of Ends may stay ahead of a replica that has everything.
+	Slack float64
 	// KeptFrom is the Offset of the oldest log that the server still has, or 0 if that is unknown.
 	KeptFrom int64
 	// Links are the replicas that are connected to it.
@@ -100,8 +102,8 @@ type Lag struct {
 	CaughtUp bool
 }
 
-// maxLag is by how many bytes a replica may be behind and count as caught up. Servers are not asked at one instant.
-const maxLag = 1 << 20
+// usualLag is by how many bytes a replica may be behind and count as caught up, where time cannot tell: see topology.keepsUp.
+const usualLag = 1 << 20
 
 // bytesBehind returns how many bytes of a log come after a position. It returns false if the position's file is not among the ends.
 func bytesBehind(ends []Position, at Position) (float64, bool) {

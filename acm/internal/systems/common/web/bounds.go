@@ -14,6 +14,8 @@ const (
 	// maxBody is how many bytes an answer may have. A cluster with 100,000 shards needs a third of that to list them.
 	maxBody   = 64 << 20
 	maxHeader = 64 << 10
+	// maxFilteredBody applies instead to a page of which only some lines are kept. RabbitMQ sends about 5 KB for each queue.
+	maxFilteredBody = 1 << 30
 	// maxDepth is how deeply JSON may be nested.
 	maxDepth = 100
 
@@ -28,6 +30,9 @@ const (
 // readBody reads a decompressed body of at most maxBytes, and charges the collection's memory allowance for it.
 // If wanted is not nil, it filters the lines: see Client.Metrics.
 func readBody(ctx context.Context, response *http.Response, maxBytes int, wanted func([]byte) bool) ([]byte, error) {
+	if wanted != nil && response.StatusCode == http.StatusOK {
+		maxBytes = maxFilteredBody
+	}
 	if response.ContentLength > int64(maxBytes) {
 		return nil, bound.Size(maxBytes)
 	}
@@ -82,10 +87,11 @@ func AffordReply(ctx context.Context, text []byte) error {
 // Three bytes, "{},", can become hundreds.
 func spendOnJSON(ctx context.Context, text []byte) error {
 	cost := 0
+	maxCost := memory.Scaled(memory.MaxBytes)
 	quoted := false
 	// open has the brackets around the current value. An element of an array is charged at the comma or bracket before it.
 	open := []byte{'{'}
-	for i := 0; i < len(text) && cost <= memory.MaxBytes; i++ {
+	for i := 0; i < len(text) && cost <= maxCost; i++ {
 		c := text[i]
 		inArray := open[len(open)-1] == '['
 		switch {

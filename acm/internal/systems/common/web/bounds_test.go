@@ -36,12 +36,15 @@ func TestBounds(t *testing.T) {
 		require.NoError(t, get(`"\"`+nested(1000)+`"`), "brackets in a text are text")
 	})
 	t.Run("size", func(t *testing.T) {
-		read := func(n int64) error {
-			_, err := readBody(t.Context(), &http.Response{StatusCode: 200, ContentLength: -1, Body: io.NopCloser(io.LimitReader(zeros{}, n))}, c.maxBody, unwanted)
+		read := func(n int64, wanted func([]byte) bool) error {
+			response := &http.Response{StatusCode: 200, ContentLength: -1, Body: io.NopCloser(io.LimitReader(zeros{}, n))}
+			_, err := readBody(t.Context(), response, c.maxBody, wanted)
 			return err
 		}
-		require.NoError(t, read(maxBody))
-		require.ErrorContains(t, read(maxBody+1), "more than 64 MiB")
+		require.NoError(t, read(maxBody, nil))
+		require.ErrorContains(t, read(maxBody+1, nil), "more than 64 MiB")
+		require.NoError(t, read(maxFilteredBody, unwanted))
+		require.ErrorContains(t, read(maxFilteredBody+1, unwanted), "more than 1024 MiB")
 	})
 	t.Run("headers", func(t *testing.T) {
 		ask := func(n int) error {

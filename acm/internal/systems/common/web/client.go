@@ -20,10 +20,14 @@ import (
 	"golang.org/x/net/idna"
 
 	"assent.dev/assent/acm/internal/model/credentials"
+	"assent.dev/assent/acm/internal/process/memory"
 )
 
 // dialTimeout is needed because http.Transport keeps connecting after a request is canceled.
 const dialTimeout = 3 * time.Second
+
+// maxIdleConnections is as many as a collector uses at once for one server, so that the next collection opens none.
+const maxIdleConnections = 16
 
 // Client asks servers of one application. It may be used by several goroutines at once.
 type Client struct {
@@ -49,9 +53,9 @@ func New(secrets credentials.Folder, namespace string) *Client {
 		defer cancel()
 		return secrets.DialTLS(ctx, network, address, namespace)
 	}
-	return &Client{secrets: secrets, maxBody: maxBody, http: http.Client{
+	return &Client{secrets: secrets, maxBody: memory.Scaled(maxBody), http: http.Client{
 		Transport: &http.Transport{
-			DialContext: dial, DialTLSContext: dialTLS, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
+			DialContext: dial, DialTLSContext: dialTLS, MaxIdleConnsPerHost: maxIdleConnections, IdleConnTimeout: time.Minute,
 			MaxResponseHeaderBytes: maxHeader,
 		},
 		CheckRedirect: refuseRedirect,

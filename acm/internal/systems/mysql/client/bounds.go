@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxReplies is how many bytes a server may send on one connection. Each collection has its own, and needs a hundredth.
+	// maxReplies is how many bytes a server may send on one connection in one collection, which needs a hundredth.
 	maxReplies = 1 << 20
 	// maxColumns is the largest count that the protocol writes in one byte. The driver allocates for any count.
 	maxColumns = 250
@@ -31,6 +31,8 @@ type connector struct {
 	loginFromPodSpec bool
 	// refused is why a reply was rejected, or why TLS failed. The driver reports only "invalid connection".
 	refused atomic.Pointer[error]
+	// checker is that of the newest connection.
+	checker atomic.Pointer[packetChecker]
 }
 
 // Driver returns the library's driver.
@@ -54,7 +56,9 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 
 // connectWith opens a connection whose replies are checked before the driver reads them. With TLS, that needs a relay.
 func (c *connector) connectWith(ctx context.Context, config *mysql.Config) (driver.Conn, error) {
-	checker := &packetChecker{allowance: memory.AllowanceOf(ctx)}
+	checker := &packetChecker{}
+	checker.begin(memory.AllowanceOf(ctx))
+	c.checker.Store(checker)
 	scan := checker.newFrames().Scan
 	secure := config.TLS
 	checked := func(conn net.Conn) net.Conn {
@@ -91,10 +95,16 @@ func (c *connector) recordError(err error) error {
 // packetChecker checks the packets of one connection. A header has three bytes of length and a sequence number. A command has the number 0,
 // so its reply begins with 1 (MySQL's source documentation, "MySQL Packets" and "COM_QUERY Response").
 type packetChecker struct {
-	allowance *memory.Allowance
-	bytes     int
+	allowance atomic.Pointer[memory.Allowance]
+	bytes     atomic.Int64
 	// afterOK is true if a reply began with an OK packet, which another result may follow.
 	afterOK bool
+}
+
+// begin counts the next packets against a collection's allowance, and against maxReplies from zero.
+func (p *packetChecker) begin(allowance *memory.Allowance) {
+	p.allowance.Store(allowance)
+	p.bytes.Store(0)
 }
 
 func (p *packetChecker) newFrames() *bound.Frames {
@@ -106,11 +116,10 @@ func sizeOf(h bound.Header) int { return int(h[0]) | int(h[1])<<8 | int(h[2])<<1
 // packetLength returns the length of a packet's body, and charges the memory allowance for it. It fails once the connection exceeds maxReplies.
 func (p *packetChecker) packetLength(h bound.Header) (int, error) {
 	size := sizeOf(h)
-	p.bytes += len(h) + size
-	if p.bytes > maxReplies {
+	if p.bytes.Add(int64(len(h)+size)) > maxReplies {
 		return 0, bound.Size(maxReplies)
 	}
-	return size, p.allowance.Spend((len(h) + size) * costOfByte)
+	return size, p.allowance.Load().Spend((len(h) + size) * costOfByte)
 }
 
 // checkPacket rejects a result that requests a local file or has too many columns. The first packet of a result shows that: it is OK,

@@ -12,7 +12,6 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/process/memory"
 	"assent.dev/assent/acm/internal/systems/common/bound"
 )
@@ -40,13 +39,8 @@ const (
 // modernNames turns the names of MariaDB and of MySQL before 8.0.26 into today's.
 var modernNames = strings.NewReplacer("master", "source", "slave", "replica")
 
-// AskReplication connects to a server and reads its state.
-func AskReplication(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*Replication, error) {
-	return withConnection(ctx, address, secrets, namespace, readReplication)
-}
-
-// readReplication reads the server's variables, its source, its replicas and its newest binary logs.
-func readReplication(ctx context.Context, db *sql.DB) (r *Replication, err error) {
+// ReadReplication reads the server's variables, its source, its replicas and its newest binary logs.
+func ReadReplication(ctx context.Context, db *sql.DB) (r *Replication, err error) {
 	r = &Replication{Variables: Row{}}
 	for _, query := range []string{
 		`SHOW GLOBAL VARIABLES WHERE Variable_name IN ('server_id', 'server_uuid', 'log_bin', 'read_only')

@@ -70,7 +70,7 @@ func (s *State) HasMajority() bool {
 
 // Position returns the set of the server's transactions.
 func (s *State) Position() Position {
-	p, _ := ParsePosition(s.Transactions) //nolint:errcheck // readState has checked it
+	p, _ := ParsePosition(s.Transactions) //nolint:errcheck // ReadState has checked it
 	return p
 }
 
@@ -81,25 +81,20 @@ func (s *State) GoesBefore(other *State) bool {
 	return own.Contains(theirs) && (!theirs.Contains(own) || s.ServerID < other.ServerID)
 }
 
-// Ask connects to a server and reads its state.
+// Ask reads a server's state on a connection of its own.
 func Ask(ctx context.Context, address string, secrets credentials.Folder, namespace string) (*State, error) {
-	return withConnection(ctx, address, secrets, namespace, readState)
-}
-
-// withConnection calls read on a connection of its own.
-func withConnection[T any](ctx context.Context, address string, secrets credentials.Folder, namespace string, read func(context.Context, *sql.DB) (*T, error)) (*T, error) {
 	db, err := Open(address, secrets, namespace)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = db.Close() }() // it was only read
-	s, err := read(ctx, db.DB)
+	s, err := ReadState(ctx, db.DB)
 	return s, db.Cause(err)
 }
 
-// readState reads the server's state. It reads the members first, so a server that was outside the group then has no transaction beyond
+// ReadState reads the server's state. It reads the members first, so a server that was outside the group then has no transaction beyond
 // those read.
-func readState(ctx context.Context, db *sql.DB) (*State, error) {
+func ReadState(ctx context.Context, db *sql.DB) (*State, error) {
 	members, err := readUntilSettled(func() ([]Member, error) { return readMembers(ctx, db) })
 	if err != nil {
 		return nil, fmt.Errorf("asking for the members of the group: %w", err)

@@ -22,7 +22,11 @@ func (a *clusterAgent) handOver(ctx context.Context) (string, error) {
 		return "", agent.Waiting(a.o.Pod + " is no master")
 	}
 	a.locateNodes(ctx)
-	candidate, err := a.bestReplica(ctx, m)
+	var candidate *client.Node
+	err = retryWhileCatchingUp(ctx, a.o.Clock, func() (err error) {
+		candidate, err = a.bestReplica(ctx, m)
+		return err
+	})
 	if err != nil {
 		return "", err
 	}

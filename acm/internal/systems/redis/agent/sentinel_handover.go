@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/utils/clock"
+
 	"assent.dev/assent/acm/internal/process/await"
 	"assent.dev/assent/acm/internal/systems/common/agent"
 	"assent.dev/assent/acm/internal/systems/redis/client"
@@ -18,7 +20,7 @@ import (
 const (
 	// maxClientPause is how long writes are paused at most. No write depends on it: afterwards they are refused instead.
 	maxClientPause = 5 * time.Second
-	// catchUpWithin is how long replicas may take to receive the last writes while writes are paused.
+	// catchUpWithin is how long replicas may take to reach an offset of their master: once before writes are paused, and once after.
 	catchUpWithin = 2 * time.Second
 	// handOverWithin bounds the wait for a failover. The Sentinels go on alone afterwards.
 	handOverWithin = 25 * time.Second
@@ -117,8 +119,8 @@ func (h *handover) checkPreconditions(ctx context.Context, sentinels []string) e
 	if err := h.findCandidates(ctx); err != nil {
 		return err
 	}
-	// Clients are not paused for a replica that is far behind.
-	if err := h.checkCandidatesInSync(ctx, client.MaxLag); err != nil {
+	// Clients are not paused for a replica that is far behind. Under heavy writes, one that keeps up needs a moment to get this far.
+	if err := h.awaitCandidates(ctx, client.MaxLag); err != nil {
 		return err
 	}
 	return cmp.Or(
@@ -200,9 +202,20 @@ func (h *handover) pauseWrites(ctx context.Context) error {
 		return agent.Waiting(h.o.Pod + " is no master")
 	}
 	h.master = paused
-	for began := h.o.Clock.Now(); ; await.Sleep(ctx, h.o.Clock, pollInterval) {
-		err = h.checkCandidatesInSync(ctx, 0)
-		if err == nil || h.o.Clock.Since(began) > catchUpWithin {
+	return h.awaitCandidates(ctx, 0)
+}
+
+// awaitCandidates waits until every candidate lacks at most maxLag bytes of what the master had when it was last asked.
+func (h *handover) awaitCandidates(ctx context.Context, maxLag int64) error {
+	return retryWhileCatchingUp(ctx, h.o.Clock, func() error { return h.checkCandidatesInSync(ctx, maxLag) })
+}
+
+// retryWhileCatchingUp calls check until it succeeds, for catchUpWithin at most, and returns its last error.
+func retryWhileCatchingUp(ctx context.Context, clk clock.Clock, check func() error) error {
+	began := clk.Now()
+	for {
+		err := check()
+		if err == nil || clk.Since(began) > catchUpWithin || !await.Sleep(ctx, clk, pollInterval) {
 			return err
 		}
 	}

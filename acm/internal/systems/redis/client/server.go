@@ -116,7 +116,7 @@ func ReadServer(text string) (*Server, error) {
 	return s, nil
 }
 
-// MaxLag is by how many bytes a replica may be behind and count as in sync.
+// MaxLag is by how many bytes a replica may be behind and count as in sync at one look. The collectors measure in time.
 const MaxLag = 1 << 20
 
 // InSync reports whether the server follows the master, and is at most MaxLag behind.

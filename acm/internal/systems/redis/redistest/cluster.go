@@ -24,7 +24,7 @@ type Nodes struct {
 // NewNodes prepares servers in a network, such as 127.0.68, that no other test uses.
 func NewNodes(t *testing.T, network string, settings ...string) *Nodes {
 	t.Helper()
-	binary := collecttest.Need(t, server, server)
+	binary := collecttest.Need(t, server)
 	n := &Nodes{&collecttest.Cluster{T: t, Set: "redis", Network: network}, t.TempDir()}
 	n.Command = func(i int) *exec.Cmd {
 		address := n.Address(i)

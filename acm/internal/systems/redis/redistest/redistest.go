@@ -28,7 +28,7 @@ type process struct {
 	running *child.Running
 }
 
-// Binaries that a Group needs; the Debian packages have the same names.
+// Binaries that a Group needs.
 const (
 	server   = "redis-server"
 	sentinel = "redis-sentinel"
@@ -39,7 +39,7 @@ func New(t *testing.T, network string) *Group {
 	t.Helper()
 	for _, binary := range []string{server, sentinel} {
 		_, err := exec.LookPath(binary)
-		require.NoError(t, err, "on Debian: apt-get install redis-server redis-sentinel")
+		require.NoError(t, err, "`make servers` installs it, and `make test-systems` puts it on the PATH")
 	}
 	return &Group{t: t, network: network, dir: t.TempDir(), running: map[string]*process{}}
 }
