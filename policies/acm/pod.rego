@@ -62,7 +62,12 @@ shard_sizes := {shard.name: shard.size | some shard in input.target.groups.shard
 #   The ACM has them in its index. A document of facts has not, so they are computed for it.
 placement := classes if {
 	classes := data.facts.index.placement[input.operation.pod]
-} else := [class | some [_, class] in sort({[class.example, class] | some class in computed_classes})] if {
+} else := computed_placement
+
+# METADATA
+# title: The classes of a document of facts, sorted by their examples
+# description: It is a rule of its own, since OPA's index of placement would else read all shards for each step.
+computed_placement := [class | some [_, class] in sort({[class.example, class] | some class in computed_classes})] if {
 	is_object(data.facts.shards)
 }
 

@@ -115,6 +115,7 @@ func (ev *Evaluator) decideRequest(ctx context.Context, s *decision.State, now t
 	}
 	ev.configureCollectors(policy.Manifest())
 	ev.answeredFrom = ev.Facts.Apply(facts.Changes{At: decision.Unix(now), Expect: s.Expectations(), Settling: s.WithinMinReady()})
+	now = ev.Clock.Now() // Apply may have waited for a large report, and newer facts would seem to be from the future
 	if ev.flight.detectChange(s, flight, now) {
 		ev.Facts.Refresh()
 	}

@@ -57,8 +57,8 @@ func measureApprovals(t *testing.T, work, bundle string, pods map[string]*facts.
 	var took [2]time.Duration
 	for i := range took {
 		began := time.Now()
-		for code := range l.awaitApproval(t) {
-			require.Contains(t, []string{decision.CodeFactsMissing, decision.CodeFactsBehind, "leader.settling"}, code, "a healthy cluster only waits")
+		for code, message := range l.awaitApproval(t) {
+			require.Contains(t, []string{decision.CodeFactsMissing, decision.CodeFactsBehind, "leader.settling"}, code, message)
 		}
 		took[i] = time.Since(began)
 		l.evaluator.Evaluate(t.Context(), requestOf(len(pods))) // the step has ended

@@ -153,13 +153,13 @@ func (l *live) decide(ctx context.Context) decision.Decision {
 	return l.evaluator.Evaluate(ctx, requestOf(len(l.pods), restart(len(l.pods)-1))).Decisions[0]
 }
 
-// awaitApproval asks until the restart is approved, and returns the codes that came before.
-func (l *live) awaitApproval(t *testing.T) map[string]bool {
+// awaitApproval asks until the restart is approved, and returns the codes that came before, each with a message.
+func (l *live) awaitApproval(t *testing.T) map[string]string {
 	t.Helper()
-	codes := map[string]bool{}
+	codes := map[string]string{}
 	wait.NoError(t, "an approval", func() (held error) {
 		for _, r := range l.decide(t.Context()).Reasons {
-			codes[r.Code] = true
+			codes[r.Code] = r.Message
 			held = errors.Join(held, fmt.Errorf("%s: %s", r.Code, r.Message))
 		}
 		return held

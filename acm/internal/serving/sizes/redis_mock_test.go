@@ -60,7 +60,7 @@ func (r *redisMock) replyTo(command string, node int) string {
 	case command == "cluster nodes":
 		return bulk(r.clusterNodes(node))
 	case command == "cluster info":
-		return bulk("cluster_state:ok\r\ncluster_slots_assigned:16384\r\n")
+		return bulk("cluster_state:ok\r\ncluster_current_epoch:200\r\ncluster_slots_assigned:16384\r\n")
 	case strings.HasPrefix(command, "info"):
 		role := "role:master\r\nmaster_repl_offset:1000"
 		if node >= r.masters {

@@ -25,6 +25,8 @@ type cluster struct {
 	// several is true if nodes of different clusters answer.
 	several bool
 	offsets *offsets
+	// layouts has the slotLayout of each view. Each shard asks for those of all pods.
+	layouts map[*client.View]string
 }
 
 // disagreement is the reason for unknown facts while there is no agreed view.
@@ -32,20 +34,24 @@ const disagreement = "no majority of the masters answers and agrees on who has w
 
 // newCluster combines the answers, and picks the view of a majority of the masters. Of several such views it picks the newest.
 func newCluster(targets []*node, known map[string]string) *cluster {
-	g := &cluster{targets: targets, byPod: map[string]*node{}, known: known}
+	g := &cluster{targets: targets, byPod: map[string]*node{}, known: known, layouts: map[*client.View]string{}}
 	votes := map[string]int{}
 	for _, t := range targets {
 		g.byPod[t.pod] = t
 		v := t.clusterView()
-		if v != nil && v.Self.IsMasterWithSlots() {
-			votes[slotLayout(v)]++
+		if v == nil {
+			continue
+		}
+		g.layouts[v] = slotLayout(v)
+		if v.Self.IsMasterWithSlots() {
+			votes[g.layouts[v]]++
 		}
 	}
 	g.podOf = match.ByAnswer(known, g.byPod, (*node).nodeID)
 	var agreed []*client.View
 	for _, t := range targets {
 		v := t.clusterView()
-		if v == nil || votes[slotLayout(v)] <= len(v.Masters())/2 {
+		if v == nil || votes[g.layouts[v]] <= len(v.Masters())/2 {
 			continue
 		}
 		agreed = append(agreed, v)
@@ -118,7 +124,7 @@ func (g *cluster) liveMaster(master string) *node {
 
 // agreesWithView reports whether the pod's node has the same slot layout as the agreed view.
 func (g *cluster) agreesWithView(t *node) bool {
-	return t.clusterView() != nil && g.view != nil && slotLayout(t.clusterView()) == slotLayout(g.view)
+	return t.clusterView() != nil && g.view != nil && g.layouts[t.clusterView()] == g.layouts[g.view]
 }
 
 // masterOf returns the ID of the master whose data the pod has; for a master its own ID. It is empty when there is none,
