@@ -170,6 +170,13 @@ test_colder_tiers_are_updated_first if {
 	testing.expect(on("green", node_goes), "approve", set())
 }
 
+test_a_colder_node_counts_behind_ten_hot_ones if {
+	hot := {sprintf("es-%d", [i]): "data_hot" | some i in numbers.range(10, 19)}
+	more := {"pods": {pod: {} | some pod, _ in hot}, "waiting": array.concat([pod | some pod, _ in hot], ["es-3"])}
+	tiers := roles(object.union(hot, {"es-1": "data_hot", "es-3": "data_cold"}))
+	"elasticsearch.colder_first" in on("green", object.union_n([deploy("es-1"), tiers, more])).codes
+}
+
 # The other two nodes have their majority, and the new node takes over the vote. Elasticsearch does not count on a node
 # that has been gone for a while.
 test_a_node_that_is_lost_for_good_is_replaced if {

@@ -67,6 +67,12 @@ test_nobody_else_goes_while_a_member_is_far_behind if {
 	testing.expect(on("steady", [deploy("db-1"), down("db-1"), lags("db-2", 1048576 + 1)]), "approve", set())
 }
 
+test_a_member_that_keeps_up_with_heavy_writes_is_not_behind if {
+	keeps_up := raw({"members": {"db-2": {"lag": 2000000, "keeps_up": true}}})
+	testing.expect(on("steady", [deploy("db-1"), keeps_up]), "approve", set())
+	testing.expect(on("steady", [deploy("db-1"), keeps_up, {"options": {"own": {"max_lag_bytes": 1000}}}]), "defer", {"patroni.lagging"})
+}
+
 test_notes_of_the_library_are_passed_on if {
 	"budget.application" in notes(world_of("steady", [deploy("db-2"), busy, {"disabled": {"budget": {}}}]))
 }

@@ -55,6 +55,11 @@ test_only_a_pod_that_is_up_and_moves_is_held_back if {
 	testing.expect(ask(object.union(beside, {"operation": {"stage": "add", "pod": "db-1-i1", "counterpart": "db-1"}})), "approve", set())
 }
 
+test_a_rebuilt_pod_has_no_successor_to_wait_for if {
+	rebuild := json.remove(base, ["operation/counterpart", "pods/db-1-i1"])
+	testing.expect(testing.library(rebuild), "approve", set())
+}
+
 test_an_unknown_place_is_no_good_one if {
 	testing.expect(ask({"pods": {"db-1-i1": {"node": ""}}}), "defer", {"placement.unknown"})
 	blind := object.remove(base, ["shards"])

@@ -47,6 +47,7 @@ func TestAdvice(t *testing.T) {
 			"collector http: no answer within 4s":              "^the member is slow or hangs",
 			"no answer within 4s: port 80 " + ask.NoConnection: "^if a NetworkPolicy",
 			"transport: authentication handshake failed: x509": "^if the members use TLS",
+			"collector kafka: listing the shards takes longer than 30s, which is 30 times timeout_seconds": "^the members answer, but the application is too large",
 			"odd reply":                           "^the pod's log may say more",
 			"NOPERM this user has no permissions": "^the password is from",
 			"dial tcp 10.0.0.1:5432: connect: network is unreachable": "^the ACM's packets do not reach the pod",

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -117,6 +118,23 @@ func (w *world) reservations() []*acmv1.Reservation {
 	r, err := w.inspect.GetApplication(w.t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
 	require.NoError(w.t, err)
 	return r.GetReservations()
+}
+
+func TestInspectionHasAllShardsOrNone(t *testing.T) {
+	w := acm(t, "a", approving())
+	w.evaluate(request(1))
+	shown := func(count int) int {
+		shards := map[string]*facts.Shard{}
+		for i := range count {
+			shards[strconv.Itoa(i)] = &facts.Shard{Replicas: []string{"etcd-0"}}
+		}
+		w.source("etcd").Apply(facts.Changes{Reports: []facts.Report{{Collector: "x", OK: true, AsOf: 1, Facts: &facts.Facts{Shards: shards}}}})
+		r, err := w.inspect.GetApplication(t.Context(), &acmv1.GetApplicationRequest{Application: request(0).GetApplication()})
+		require.NoError(t, err)
+		return len(r.GetFacts().GetFields()["shards"].GetStructValue().GetFields())
+	}
+	require.Equal(t, maxInspectedShards, shown(maxInspectedShards))
+	require.Zero(t, shown(maxInspectedShards+1))
 }
 
 func TestCallsBeforeEverythingIsLoadedAreUnavailableAndHealthSaysSo(t *testing.T) {

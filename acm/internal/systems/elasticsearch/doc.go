@@ -32,22 +32,22 @@
 // single indices.
 //
 // Sources: Elasticsearch's REST API reference, on the cluster state and on cluster-level shard allocation filtering; its
-// pages on voting configurations; and runs against OpenSearch 3.5.
+// pages on voting configurations; and runs against Elasticsearch 8.19 and OpenSearch 3.5.
 package elasticsearch
 
 // Misleading answers, besides those above. Each test fails if the answer is believed.
 //
 //   - No copy is on a node that is down. In truth it may have the only one: a red cluster does not say where.
-//     (real_test.go "TestRealOpenSearchAnswersAsRecorded")
+//     (real_test.go "TestRealServersTellWhereCopiesAre")
 //   - Three nodes are master-eligible. In truth one is excluded from voting, and the master alone votes.
 //     (voting_test.go "TestOnlyTheVotingConfigurationVotes")
 
 // The six questions of docs/contributing/adding-a-system.md, and the situations that are tested on real servers.
 //
-//   - Who votes: exclusion (real_test.go "TestRealOpenSearchTellsWhoVotesAndWhatMoves")
-//   - Who can take over: exclusion (real_test.go "TestRealOpenSearchTellsWhoVotesAndWhatMoves"); voting-only:
+//   - Who votes: exclusion (real_test.go "TestRealServersTellWhoVotesAndWhatMoves")
+//   - Who can take over: exclusion (real_test.go "TestRealServersTellWhoVotesAndWhatMoves"); voting-only:
 //     recordings only
-//   - What is on its way: relocation (real_test.go "TestRealOpenSearchTellsWhoVotesAndWhatMoves")
-//   - Members without a pod: voter (real_test.go "TestRealOpenSearchTellsWhoVotesAndWhatMoves")
-//   - Two clusters: node (real_test.go "TestRealOpenSearchTellsWhoVotesAndWhatMoves")
+//   - What is on its way: relocation (real_test.go "TestRealServersTellWhoVotesAndWhatMoves")
+//   - Members without a pod: voter (real_test.go "TestRealServersTellWhoVotesAndWhatMoves")
+//   - Two clusters: node (real_test.go "TestRealServersTellWhoVotesAndWhatMoves")
 //   - Who lags on purpose: does not apply

@@ -17,9 +17,12 @@ import (
 	"assent.dev/assent/test/e2e/load"
 )
 
-// OpenSearch refuses the calls of the shutdown API. The agent makes them all the same, so they meet the faults too.
-func TestAgentUnderFaults(t *testing.T) {
-	c := realCluster(t, "cluster_manager,data", "data", "data")
+// Both refuse the calls of the shutdown API, since this build of Elasticsearch lacks its module. The agent makes them all the same,
+// so they meet the faults too.
+func TestAgentUnderFaults(t *testing.T) { onBothProducts(t, testAgentUnderFaults) }
+
+func testAgentUnderFaults(t *testing.T, p product) {
+	c := p.cluster(t, p.master+",data", "data", "data")
 	c.Collector = Kind("")(ct.Application, nil)
 	defer c.Collector.Close()
 	pods, servers := c.Pods(0, 1, 2), []string{c.Address(0) + ":9200", c.Address(1) + ":9200", c.Address(2) + ":9200"}

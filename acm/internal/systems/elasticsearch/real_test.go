@@ -22,16 +22,34 @@ import (
 	"assent.dev/assent/test/servers"
 )
 
-// realCluster has nodes with the given roles. db-0 begins it, and db-3 begins a cluster of its own.
-func realCluster(t *testing.T, roles ...string) *ct.Cluster {
-	home, err := servers.Dir("opensearch")
+// product is one of the two servers that the collector reads. master is its word for that role.
+type product struct{ name, master string }
+
+// onBothProducts runs a test on OpenSearch and on Elasticsearch.
+func onBothProducts(t *testing.T, test func(*testing.T, product)) {
+	for _, p := range []product{{"opensearch", "cluster_manager"}, {"elasticsearch", "master"}} {
+		t.Run(p.name, func(t *testing.T) { test(t, p) })
+	}
+}
+
+// checkRecording compares OpenSearch's answers with the recorded ones.
+func (p product) checkRecording(t *testing.T, name string, pods *facts.Snapshot) {
+	t.Helper()
+	if p.name == "opensearch" {
+		recordings.Check(t, name, Kind(""), pods)
+	}
+}
+
+// cluster has nodes with the given roles. db-0 begins it, and db-3 begins a cluster of its own.
+func (p product) cluster(t *testing.T, roles ...string) *ct.Cluster {
+	home, err := servers.Dir(p.name)
 	require.NoError(t, err)
 	dir := t.TempDir()
 	c := &ct.Cluster{T: t, Set: "db", Network: network}
 	c.Command = func(i int) *exec.Cmd {
 		first := i / 3 * 3
-		command := append(servers.NotAsRoot(), "../../../../test/e2e/images/opensearch", home, "-Enode.name="+c.Pod(i), "-Enode.roles="+roles[i],
-			"-Enetwork.host="+c.Address(i), "-Ediscovery.seed_hosts="+c.Address(first), "-Ecluster.initial_cluster_manager_nodes="+c.Pod(first),
+		command := append(servers.NotAsRoot(), "../../../../test/e2e/images/"+p.name, home, "-Enode.name="+c.Pod(i), "-Enode.roles="+roles[i],
+			"-Enetwork.host="+c.Address(i), "-Ediscovery.seed_hosts="+c.Address(first), "-Ecluster.initial_"+p.master+"_nodes="+c.Pod(first),
 			"-Ecluster.routing.allocation.disk.threshold_enabled=false")
 		cmd := exec.Command(command[0], command[1:]...)
 		cmd.Env = append(os.Environ(), "HOME="+filepath.Join(dir, c.Pod(i)))
@@ -40,8 +58,10 @@ func realCluster(t *testing.T, roles ...string) *ct.Cluster {
 	return c
 }
 
-func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
-	c, admin := realCluster(t, "cluster_manager", "data", "data"), web.New(credentials.Folder{}, "")
+func TestRealServersTellWhereCopiesAre(t *testing.T) { onBothProducts(t, testWhereCopiesAre) }
+
+func testWhereCopiesAre(t *testing.T, p product) {
+	c, admin := p.cluster(t, p.master, "data", "data"), web.New(credentials.Folder{}, "")
 	defer admin.Close()
 	c.Collector = Kind("")(ct.Application, nil)
 	defer c.Collector.Close()
@@ -63,13 +83,13 @@ func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 		return is("green", 3)(f) && len(f.Shards) == 2 && len(f.Shards["pair[0]"].InSync) == 2
 	})
 	require.Equal(t, []string{"db-1"}, f.Shards["single[0]"].InSync)
-	require.True(t, ct.Is(f.Members["db-0"].Voter) && ct.IsNot(f.Members["db-1"].Voter), "the role is called cluster_manager")
-	recordings.Check(t, "green", Kind(""), pods)
+	require.True(t, ct.Is(f.Members["db-0"].Voter) && ct.IsNot(f.Members["db-1"].Voter), "the role is called %s", p.master)
+	p.checkRecording(t, "green", pods)
 
 	t.Log("a node is excluded, and no other one could take its copy")
 	put("/_cluster/settings", map[string]any{"persistent": map[string]any{client.ExcludeByName: "db-2"}})
 	c.Until("the filter", pods, func(f *facts.Facts) bool { return is("green", 3)(f) && len(ct.Raw(f, "excluded").([]any)) == 1 })
-	recordings.Check(t, "excluded", Kind(""), pods)
+	p.checkRecording(t, "excluded", pods)
 	put("/_cluster/settings", map[string]any{"persistent": map[string]any{client.ExcludeByName: nil}})
 
 	t.Log("the ACM excludes a node, and takes that back when its pod has gone")
@@ -92,7 +112,7 @@ func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 	c.Kill(2)
 	f = c.Until("yellow", pods, func(f *facts.Facts) bool { return is("yellow", 2)(f) && len(f.Shards["pair[0]"].InSync) == 1 })
 	require.Equal(t, []string{"db-1", "unassigned-1"}, f.Shards["pair[0]"].Replicas)
-	recordings.Check(t, "yellow", Kind(""), pods)
+	p.checkRecording(t, "yellow", pods)
 	c.Until("the copy to be missed although its node has no pod", c.Pods(0, 1), func(f *facts.Facts) bool {
 		return f.Shards != nil && slices.Equal(f.Shards["pair[0]"].Replicas, []string{"db-1", "unassigned-1"})
 	})
@@ -102,7 +122,7 @@ func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 	c.Kill(1)
 	f = c.Until("red", pods, func(f *facts.Facts) bool { return is("red", 1)(f) && f.Shards["single[0]"].Leader == "" })
 	require.Equal(t, []string{"unassigned-1"}, f.Shards["single[0]"].Replicas)
-	recordings.Check(t, "red", Kind(""), pods)
+	p.checkRecording(t, "red", pods)
 
 	c.Start(1)
 	f = c.Until("the copies again", c.Pods(0, 1), func(f *facts.Facts) bool { return is("yellow", 2)(f) && len(f.Shards["alone[0]"].InSync) == 1 })
@@ -111,12 +131,16 @@ func TestRealOpenSearchAnswersAsRecorded(t *testing.T) {
 	c.Until("no cluster manager", pods, func(f *facts.Facts) bool {
 		return ct.Leader(f) == "" && ct.Is(f.Members["db-1"].Healthy) && f.Shards == nil
 	})
-	recordings.Check(t, "no_manager", Kind(""), pods)
+	p.checkRecording(t, "no_manager", pods)
 }
 
-func TestRealOpenSearchTellsWhoVotesAndWhatMoves(t *testing.T) {
-	const all = "cluster_manager,data"
-	c, admin := realCluster(t, all, all, all, all), web.New(credentials.Folder{}, "")
+func TestRealServersTellWhoVotesAndWhatMoves(t *testing.T) {
+	onBothProducts(t, testWhoVotesAndWhatMoves)
+}
+
+func testWhoVotesAndWhatMoves(t *testing.T, p product) {
+	all := p.master + ",data"
+	c, admin := p.cluster(t, all, all, all, all), web.New(credentials.Folder{}, "")
 	defer admin.Close()
 	c.Collector = Kind("")(ct.Application, nil)
 	defer c.Collector.Close()
@@ -145,7 +169,7 @@ func TestRealOpenSearchTellsWhoVotesAndWhatMoves(t *testing.T) {
 	send(http.MethodPut, "/_cluster/settings", object{"persistent": object{client.ExcludeByName: "db-2"}})
 	f := c.Until("the filter", pods, func(f *facts.Facts) bool { return moving(f) && len(ct.Raw(f, "excluded").([]any)) == 1 })
 	require.Equal(t, []string{"db-1"}, f.Shards["single[0]"].InSync)
-	recordings.Check(t, "moving", Kind(""), pods)
+	p.checkRecording(t, "moving", pods)
 	send(http.MethodDelete, "/single", nil)
 
 	t.Log("with one of three excluded from voting, the cluster manager alone votes")
@@ -153,7 +177,7 @@ func TestRealOpenSearchTellsWhoVotesAndWhatMoves(t *testing.T) {
 	f = c.Until("one voter", pods, voters(1))
 	require.True(t, ct.Is(f.Members[ct.Leader(f)].Voter))
 	require.NotContains(t, ct.Raw(f, "successors"), "db-2")
-	recordings.Check(t, "voting_exclusion", Kind(""), pods)
+	p.checkRecording(t, "voting_exclusion", pods)
 	send(http.MethodDelete, "/_cluster/voting_config_exclusions?wait_for_removal=false", nil)
 
 	t.Log("a voter without a pod counts, up or down")

@@ -11,7 +11,7 @@
 //     does not run, or is unready and refuses connections. A time-out is unknown. While members of different clusters
 //     answer, nothing is known of any of them.
 //   - lag: entries of the raft log that the leader has committed and the member has not applied.
-//   - caught_up: the member follows the leader, and lag is at most 500.
+//   - caught_up: the member follows the leader, and has applied what that had max_lag_seconds ago.
 //   - A registered member without a pod is down. It has a row under its member name. A learner that has never run has
 //     no row: its pod is still to be created.
 //   - raw.etcd.members: {version, db_size, raft_term, errors} of each pod that answers.

@@ -7,8 +7,8 @@
 //   - voter: no member. election: never in progress. It has no leader while the primary is away, or there are several.
 //   - healthy: the server answers. A replica that is cut off from a primary that is up, or stopped by an error, is not.
 //   - lag: bytes of the primary's binary log that a replica has not applied.
-//   - caught_up: the replica receives and applies, its source lists it, and it is at most 1 MiB behind. A delayed
-//     replica always is, so that nobody waits for it.
+//   - caught_up: the replica receives and applies, its source lists it, and it has what the primary had
+//     max_lag_seconds ago. A delayed replica always is, so that nobody waits for it.
 //   - A primary or replica without a pod has a row that is named by its host. Its health is what the pods report. A
 //     replica that has gone counts as down for ten minutes, or until the ACM restarts.
 //   - shards: one, called data, while there is a leader. in_sync are the primary and the followers that are caught up.

@@ -30,7 +30,7 @@
 // There are no voters: Patroni's store elects the leader. A member that the store lists and that has no pod goes by its
 // name. Of members of several clusters nothing is known.
 //
-// Sources: api.py, ha.py and tags.py of Patroni 3.0 and 4.1, and runs against Patroni 3.0 with PostgreSQL 15.
+// Sources: api.py, ha.py and tags.py of Patroni 3.0 and 4.1, and runs against Patroni 4.1 with PostgreSQL 18.
 package patroni
 
 // Misleading answers, besides those above. Each test fails if the answer is believed.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -145,6 +146,27 @@ func TestACopyIsBehindWhileItLacksWhatAnotherHadAWhileAgo(t *testing.T) {
 	require.EqualValues(t, 1, required(0, 2000), "a copy without any entry is empty")
 	require.EqualValues(t, 7, required(900, 7), "a queue that was deleted and made again begins at zero")
 	require.EqualValues(t, 0, required(900, 0), "nobody has more than the others yet")
+}
+
+func TestWarmingUpIsNoLag(t *testing.T) {
+	const messagesPerSecond = 160
+	c := Kind("")(collecttest.Application, nil).(*Collector)
+	defer c.Close()
+	for second := range 30 {
+		// Each node updates its metrics every five seconds, at a moment of its own.
+		var answers []ask.Answer[node]
+		for i := range 3 {
+			a := reported(i, false, view())
+			a.Value.indexes.byQueue["//orders"] = float64(steady + messagesPerSecond*((second+2*i)/5*5-2*i+4))
+			answers = append(answers, a)
+		}
+		k := clusterOf([]queue{quorum(0, 0, 1, 2)}, answers...)
+		c.progress.indexes.Begin(time.Unix(int64(second), 0))
+		c.judgeProgress(t.Context(), k, "")
+		allCaughtUp := collecttest.CaughtUp(k.buildFacts()) == 3
+		require.Equal(t, !allCaughtUp, c.progress.indexes.WarmingUp(), "second %d", second)
+		require.True(t, allCaughtUp || second < 5, "second %d", second)
+	}
 }
 
 func TestEntriesAreReadByTheNamesOfAllVersions(t *testing.T) {

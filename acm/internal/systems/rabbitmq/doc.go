@@ -16,7 +16,7 @@
 //     connections, unless another node sees the node running. It is starting or drained then, and its health is
 //     unknown. So is a time-out.
 //   - caught_up: the node is online in all its quorum queues and streams. Of each quorum queue it has what another node
-//     had 15 seconds ago; in the ACM's first 15 seconds, what another node has now. Unknown without
+//     had max_lag_seconds ago, by default 15. Unknown without
 //     rabbitmq_prometheus.
 //   - shards: the durable queues, "<vhost>/<name>", except exclusive queues. A copy of a quorum queue or stream is in
 //     sync if it is online and not behind; min_in_sync is the majority. A classic queue is on one node. Before RabbitMQ

@@ -24,7 +24,7 @@
 //   - healthy: all of the pod's processes answer. False when the pod does not run, or is unready and refuses
 //     connections. A time-out is unknown.
 //   - lag: bytes that the master has written and the server has not received.
-//   - caught_up: the server follows the master, holds its data and is at most 1 MiB behind. The pod's Sentinel names
+//   - caught_up: the server follows the master, and has what that had max_lag_seconds ago. The pod's Sentinel names
 //     the same master and knows all its replicas. A replica on an empty volume has written its first append-only file.
 //   - requests_per_second, connections: from INFO.
 //   - election: in progress during a failover, while the named master does not answer as master, and while there are

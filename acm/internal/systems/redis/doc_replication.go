@@ -17,7 +17,7 @@
 // Dragonfly reports no offset of a primary. Its lag is in records of the journal, as the primary lists it, and a replica is caught up
 // within 10,000. It is volatile without a dbfilename.
 //
-// Sources: the Redis documentation of replication, runs against Redis 7.0.15 and Valkey 9.1, and Dragonfly's server_family.cc.
+// Sources: the Redis documentation of replication, runs against Redis 8.8 and Valkey 9.1, and Dragonfly's server_family.cc.
 package redis
 
 // Misleading answers, besides those above. Each test fails if the answer is believed.

@@ -17,8 +17,8 @@
 //     unknown. So is "not currently serving requests": members answer that during an election, without a majority and
 //     while joining.
 //   - lag: transactions of the current epoch that the leader has and the member lacks.
-//   - caught_up: the member serves, and lag is at most 1000. False for a member that does not serve while there is a
-//     leader.
+//   - caught_up: the member serves, and has the newest transaction of max_lag_seconds ago. False for a member that does
+//     not serve while there is a leader.
 //   - connections: of clients. If a member reports no number, its other facts are still known.
 //   - A configured voter without a pod is down. Its row is "server-<id>".
 //   - raw.zookeeper.members: {serving, mode?, zxid?} of each pod that answers.

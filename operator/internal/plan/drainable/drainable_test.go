@@ -142,6 +142,12 @@ func TestMake(t *testing.T) {
 		require.Equal(t, "db-0: caught_up.lagging: not caught up: db-1", p.Conditions[0].Message)
 		require.LessOrEqual(t, p.Again, checkFaultEvery)
 	})
+	t.Run("facts_that_are_on_their_way_get_longer", func(t *testing.T) {
+		set := with(idleSet(), Approved())
+		listing := OfPod(set, "db-0", v1alpha1.Reason{}, deferred(0, "facts.behind"))
+		require.Nil(t, Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor-time.Second)).Conditions)
+		require.NotNil(t, Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor)).Conditions)
+	})
 	t.Run("numbers_cause_no_write", func(t *testing.T) {
 		set := with(idleSet(), lagging("db-1 is 12 s behind"))
 		require.Nil(t, Make(set, lagging("db-1 is 72 s behind"), Suspicion{Since: noon}, noon.Add(time.Hour)).Conditions)

@@ -159,3 +159,27 @@ func TestPodlessMember(t *testing.T) {
 		require.Equal(t, new(false), m.CaughtUp)
 	})
 }
+
+func TestCaughtUpIsMeasuredInTime(t *testing.T) {
+	// caughtUpLooks returns in how many of 50 collections a replica that is steadily so far behind has caught up.
+	caughtUpLooks := func(bytesPerSecond int64, behind time.Duration) (count int) {
+		const warmUp = 3
+		look := looks(t)
+		for second := range int64(warmUp + 50) {
+			written := (100 + second) * bytesPerSecond
+			source := primary(Link{Key: "1", Host: "r-0.r"})
+			source.Ends = []Position{{Offset: written}}
+			replica := follower("p-0", Streaming)
+			replica.Source.Applied.Offset = written - bytesPerSecond*behind.Milliseconds()/1000
+			f := look(second, said{"p-0": source, "r-0": replica})
+			if second >= warmUp {
+				require.False(t, f.WarmingUp)
+				count += len(f.Shards["data"].InSync) - 1
+			}
+		}
+		return count
+	}
+	require.Equal(t, 50, caughtUpLooks(20_000_000, 100*time.Millisecond))
+	require.Zero(t, caughtUpLooks(20_000_000, 4*time.Second))
+	require.Zero(t, caughtUpLooks(1000, time.Minute), "a few bytes may be a long time")
+}
