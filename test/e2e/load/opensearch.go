@@ -60,7 +60,7 @@ func (x *index) All(ctx context.Context, _ string) (map[string]string, error) {
 	if err := x.send(ctx, http.MethodPost, "/_refresh", "", &refreshed); err != nil || refreshed.Shards.Failed > 0 {
 		return nil, fmt.Errorf("refreshing failed for %d shards: %w", refreshed.Shards.Failed, err)
 	}
-	err := x.send(ctx, http.MethodGet, "/_search?size=1000000&preference=_primary&allow_partial_search_results=false", "", &result)
+	err := x.send(ctx, http.MethodGet, "/_search?size=1000000&allow_partial_search_results=false", "", &result)
 	found := map[string]string{}
 	for _, hit := range result.Hits.Hits {
 		found[hit.ID] = hit.Source.Value

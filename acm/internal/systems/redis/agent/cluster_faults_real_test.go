@@ -29,7 +29,7 @@ func TestAgentUnderFaults(t *testing.T) {
 	for _, i := range seven {
 		p.tell(i, i < 6)
 	}
-	first := p.run(0, subcommand("ADDSLOTSRANGE", ""), subcommand("FAILOVER", ""), subcommand("FORGET", "no-node"))
+	first := p.run(0, subcommand("ADDSLOTSRANGE", ""), subcommand("FAILOVER", ""))
 	first.Await("ADDSLOTSRANGE")
 	for _, i := range six[1:] {
 		p.run(i)
@@ -47,6 +47,17 @@ func TestAgentUnderFaults(t *testing.T) {
 	last.Await("MEET", "REPLICATE")
 	p.whole("a seventh node", []int{1, 1, 2}, seven...)
 
+	// This comes before any removal. For a minute after CLUSTER FORGET, Redis 7.2 and later gossip the ban, and may drop the node again.
+	t.Log("a pod loses its disk, and the others forget its former node")
+	dead := p.sees(6).Self.ID
+	p.Kill(6)
+	wait.For(t, "the others to give it up", func() bool { return p.sees(0).Node(dead).HasFlag("fail") })
+	p.Wipe(6)
+	p.Start(6)
+	p.whole("another node in its place", []int{1, 1, 2}, seven...)
+	wait.For(t, "the former node to be forgotten", func() bool { return p.sees(0).Node(dead) == nil })
+
+	t.Log("a removal")
 	p.tell(6, false, need(agent.RemoveMember, p.Pod(6)))
 	last.Await("FORGET", "RESET")
 	p.whole("it is forgotten", []int{1, 1, 1}, six...)
@@ -63,14 +74,5 @@ func TestAgentUnderFaults(t *testing.T) {
 	}
 	p.tell(6, false)
 	p.whole("the others know it again", []int{1, 1, 2}, seven...)
-
-	t.Log("a pod loses its disk, and the others forget its former node")
-	dead := p.sees(6).Self.ID
-	p.Kill(6)
-	wait.For(t, "the others to give it up", func() bool { return p.sees(0).Node(dead).HasFlag("fail") })
-	p.Wipe(6)
-	p.Start(6)
-	first.Await("FORGET")
-	p.whole("another node in its place", []int{1, 1, 2}, seven...)
 	check()
 }
