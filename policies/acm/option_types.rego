@@ -4,7 +4,7 @@ package acm
 # title: A value fits its description
 # description: One rule for each type of option.
 fits(spec, value) if {
-	spec.type == "boolean"
+	spec.type in {"boolean", "at_once"}
 	is_boolean(value)
 }
 
@@ -134,6 +134,7 @@ wanted(spec) := text if text := {
 	"max_unavailable": "a number or \"25%\"",
 	"min_available": "a whole number, 0 or more",
 	"max_groups": "a whole number, 0 or more",
+	"at_once": "true or false",
 	"number": "a number, 0 or more",
 	"text": "a text",
 	"paths": "a list of paths such as \"http.health.status\"",

@@ -51,7 +51,7 @@ test_an_option_that_does_not_exist if {
 }
 
 test_a_limit_that_does_not_exist if {
-	errors({"budget": {"set": {"maxUnavailable": 1}}}) == {"checks.budget.set.maxUnavailable: no such limit; known: max_groups, max_unavailable, min_available"}
+	errors({"budget": {"set": {"maxUnavailable": 1}}}) == {"checks.budget.set.maxUnavailable: no such limit; known: at_once, max_groups, max_unavailable, min_available"}
 }
 
 test_values_of_the_wrong_shape if {
@@ -67,7 +67,7 @@ test_values_of_the_wrong_shape if {
 		"checks.budget.zone.min_available: \"25%\", want a whole number, 0 or more": {"budget": {"zone": {"min_available": "25%"}}},
 		"checks.budget.zone.max_groups: true, want a whole number, 0 or more": {"budget": {"zone": {"max_groups": true}}},
 		"checks.budget.set: number, want an object of limits": {"budget": {"set": 1}},
-		"checks.budget.set: no limit; known: max_groups, max_unavailable, min_available": {"budget": {"set": {}}},
+		"checks.budget.set: no limit; known: at_once, max_groups, max_unavailable, min_available": {"budget": {"set": {}}},
 		"checks.budget.my-label: no such option; write the name in lower case with digits and _, as in max_lag_bytes": {"budget": {"my-label": {"max_unavailable": 1}}},
 		"checks.quorum.spare: 0.5, want a whole number, 0 or more": {"quorum": {"spare": 0.5}},
 		"checks.quorum.single_member: \"yes\", want one of \"allow\", \"deny\"": {"quorum": {"single_member": "yes"}},

@@ -106,7 +106,14 @@ staying contains name if {
 
 # METADATA
 # title: All other pods with a step of the same type
-# description: Those that input.target.peers counts, sorted. Undefined if there are more than 2,000.
+# description: Those that input.target.peers counts, sorted. Of more than 2,000 it has all other pods, so that a rule waits for too many and not for too few.
 peers := input.target.peers.examples if {
 	count(input.target.peers.examples) == input.target.peers.count
-} else := input.target.peers.all
+} else := all if {
+	all := input.target.peers.all
+} else := all_other_pods
+
+# METADATA
+# title: All pods but this one
+# description: Sorted.
+all_other_pods := sort({name | some name, _ in data.facts.pods; name != input.operation.pod})

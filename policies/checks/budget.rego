@@ -4,6 +4,8 @@
 #   Limits how many pods of a group may be down at once, with those that are going down. A pod that is already down costs nothing more.
 #
 #   For example, `"budget": {"zone": {"max_groups": 1}}` allows pods of only one zone to be down.
+#
+#   The set's `atOnce` lifts a `max_unavailable` only where `at_once` is true. It never lifts a number that a Policy writes.
 package acm.checks.budget
 
 # METADATA
@@ -16,6 +18,7 @@ options := {"*": {
 		"max_unavailable": "pods of a group that may be down at once: a number, or a percentage, rounded up, at least 1",
 		"min_available": "pods of a group that must stay available",
 		"max_groups": "groups that may have a pod down at once",
+		"at_once": "true if max_unavailable does not apply to a pod that may go with its zone",
 	},
 }}
 
@@ -32,6 +35,7 @@ defer contains r if {
 	some grouping
 	limit := input.options.budget[grouping].max_unavailable
 	costs
+	not is_lifted(grouping)
 	over := [text |
 		some m in memberships[grouping]
 		most := allowed(limit, m.size)
@@ -119,6 +123,14 @@ defer contains r if {
 costs if {
 	input.target.goes_down == true
 	not input.operation.makes_room == true
+}
+
+# METADATA
+# title: The zone is the limit
+# description: The operator and the ACM see to it that all pods that are down are of one zone.
+is_lifted(grouping) if {
+	input.options.budget[grouping].at_once == true
+	input.target.at_once
 }
 
 # METADATA

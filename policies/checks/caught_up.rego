@@ -3,6 +3,9 @@
 # description: |
 #   Before a pod stops, all other members must have caught up with the leader. A broken member does not wait for the others. A member that is
 #   catching up is left alone for a while, unless the step is a rollback, or corrects the update that it has just had.
+#
+#   Where a zone goes at once, a pod does not wait for the others of its zone that are being restarted, or that share no shard and no vote with it.
+#   It does wait until the first pod of a new revision has caught up, and until the zone before has.
 package acm.checks.caught_up
 
 # METADATA
@@ -26,16 +29,157 @@ options := {"catching_up_grace_seconds": {
 #   - ref: https://etcd.io/docs/v3.6/op-guide/monitoring/
 defer contains r if {
 	input.target.others.lagging.count > 0
+	waits_for_others
+	awaited.lagging.count > 0
+	r := {
+		"code": "caught_up.lagging",
+		"message": sprintf("not caught up: %s", [concat(", ", awaited.lagging.examples)]),
+		"subject": concat("", [pod | awaited.lagging.count == 1; some pod in awaited.lagging.examples]),
+	}
+}
+
+# METADATA
+# title: The first pod of a new revision catches up alone
+# description: A release may be Ready and yet unable to replicate. It must not reach a zone.
+# custom:
+#   codes: [caught_up.lagging]
+# related_resources:
+#   - ref: docs/zones.md
+defer contains r if {
+	input.target.at_once
+	waits_for_others
+	updated := {name | some name, pod in data.facts.pods; is_updated(name, pod)}
+	first := min(updated)
+	every name in updated {
+		not is_current(name)
+	}
+	r := {"code": "caught_up.lagging", "subject": first, "message": sprintf("not caught up: %s, the first pod of the new revision", [first])}
+}
+
+# METADATA
+# title: The zone before has caught up
+# description: >
+#   A pod of another zone has restarted lately, and one of its copies is not in sync yet. After the grace period, only the pods that
+#   share that shard wait: a copy may also be behind because it is being moved.
+# custom:
+#   codes: [caught_up.lagging]
+# related_resources:
+#   - ref: docs/zones.md
+defer contains r if {
+	input.target.at_once
+	waits_for_others
+	first := min({name |
+		some name in input.target.at_once.behind
+		not name in input.target.at_once.pods
+		input.now < data.facts.pods[name].since + grace_seconds
+	})
+	r := {
+		"code": "caught_up.lagging",
+		"subject": first,
+		"message": sprintf("not caught up: %s, so zone %s does not begin yet", [first, input.target.at_once.zone]),
+	}
+}
+
+# METADATA
+# title: The step waits for members that lag
+# description: It takes down a member that may be well.
+waits_for_others if {
 	input.target.goes_down == true
 	not input.target.member.healthy == false
 	not lack_room
 	not leaves_bad_update
-	r := {
-		"code": "caught_up.lagging",
-		"message": sprintf("not caught up: %s", [concat(", ", input.target.others.lagging.examples)]),
-		"subject": concat("", [pod | input.target.others.lagging.count == 1; some pod in input.target.others.lagging.examples]),
-	}
 }
+
+# METADATA
+# title: Another pod has what this step brings
+# description: A restart brings nothing new.
+is_updated(name, pod) if {
+	pod.revision == input.operation.revision_to
+	pod.revision != input.target.revision
+	name != input.operation.pod
+}
+
+# METADATA
+# title: A member has caught up in every way
+# description: Also each of its copies is in sync.
+is_current(name) if {
+	data.facts.members[name].healthy == true
+	data.facts.members[name].caught_up == true
+	not name in input.target.at_once.behind
+}
+
+# METADATA
+# title: The members that the step would wait for
+# description: Like input.target.others. Only a policy whose budget lets the zone go leaves some out, so a platform's floor waits for all.
+awaited := {"lagging": named(lagging), "unknown": named(others - lagging)} if {
+	input.target.at_once
+	count([grouping | some grouping, limits in input.options.budget; limits.at_once == true]) > 0
+	others := {name | some name, member in data.facts.members; name != input.operation.pod; not is_well(member); not is_spared(name)}
+	lagging := {name | some name in others; lags(data.facts.members[name])}
+} else := input.target.others
+
+# METADATA
+# title: A count with examples
+# description: As in the input.
+named(names) := {"count": count(names), "examples": array.slice(sort(names), 0, 10)}
+
+# METADATA
+# title: A member is known to be healthy and caught up
+# description: Such a member is in neither list of input.target.others.
+is_well(member) if {
+	member.healthy == true
+	member.caught_up == true
+}
+
+# METADATA
+# title: A member is known to be unhealthy or behind
+# description: As for input.target.others.lagging.
+lags(member) if member.healthy == false
+
+lags(member) if member.caught_up == false
+
+# METADATA
+# title: The step can do without a member of its zone
+# description: >
+#   The checks of shards and votes count a pod in flight as down, so it is as if both had been approved together. Any other member must
+#   be known to share nothing with this pod.
+is_spared(name) if {
+	name in input.target.at_once.pods
+	input.in_flight[name].takes_down == true
+}
+
+is_spared(name) if {
+	name in input.target.at_once.pods
+	input.options.shards.lists_down_copies == true
+	not data.facts.members[name].unknown.shards
+	shard_mates & {name} == set()
+	not shares_vote(name)
+}
+
+# METADATA
+# title: The pods that have a copy of one of this pod's shards
+# description: Undefined while the shards are unknown.
+shard_mates := {name | some class in classes; some name in class.replicas} if classes := data.acm.pod.placement
+
+# METADATA
+# title: Both members may vote
+# description: The majority may need one of them.
+shares_vote(name) if {
+	may_vote(name)
+	may_vote(input.operation.pod)
+}
+
+# METADATA
+# title: A member votes, or nobody knows
+# description: As the ACM counts voters.
+may_vote(name) if data.facts.members[name].voter == true
+
+may_vote(name) if data.facts.members[name].unknown.voter
+
+# METADATA
+# title: How long a member gets to catch up
+# description: The option, or its default.
+grace_seconds := object.get(input.options.caught_up, "catching_up_grace_seconds", 3600)
 
 # METADATA
 # title: Unknown is not caught up
@@ -49,9 +193,10 @@ defer contains r if {
 defer contains r if {
 	input.target.others.unknown.count > 0
 	input.target.goes_down == true
+	awaited.unknown.count > 0
 	r := {
 		"code": "caught_up.unknown",
-		"message": sprintf("not known whether caught up: %s", [concat(", ", input.target.others.unknown.examples)]),
+		"message": sprintf("not known whether caught up: %s", [concat(", ", awaited.unknown.examples)]),
 	}
 }
 
@@ -85,7 +230,7 @@ defer contains r if {
 	input.target.member.caught_up == false
 	not input.target.member.healthy == false
 	not data.acm.pod.starts_over
-	enough := input.target.since + object.get(input.options.caught_up, "catching_up_grace_seconds", 3600)
+	enough := input.target.since + grace_seconds
 	input.now < enough
 	r := {
 		"code": "caught_up.catching_up",

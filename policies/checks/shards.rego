@@ -307,6 +307,23 @@ warn contains r if {
 }
 
 # METADATA
+# title: A shard with one replica is away with its zone
+# description: Waiting would not help, so the pod goes with the others.
+# custom:
+#   codes: [shards.unsatisfiable]
+# related_resources:
+#   - ref: docs/zones.md
+warn contains r if {
+	input.target.at_once
+	input.target.goes_down == true
+	shard := min({name | some name, size in pod.shard_sizes; size == 1})
+	r := {
+		"code": "shards.unsatisfiable",
+		"message": sprintf("shard %s has only one replica, so it is unavailable until %s is back", [shard, input.operation.pod]),
+	}
+}
+
+# METADATA
 # title: Unknown shards are not in sync
 # description: No collector tells of shards, or the question does not say what the step does.
 # custom:
@@ -318,7 +335,7 @@ warn contains r if {
 defer contains r if {
 	not input.target.goes_down == false
 	not counted
-	r := {"code": "shards.unknown", "message": "not known which shards this pod holds and which copies are in sync"}
+	r := {"code": "shards.unknown", "message": not_known}
 }
 
 # METADATA
@@ -332,11 +349,14 @@ defer contains r if {
 	leaves_copies_behind
 	not input.application.bootstrapping == true
 	not told
+	r := {"code": "shards.unknown", "message": not_known}
+}
+
+# METADATA
+# title: The message for unknown shards
+# description: It has the collector's reason, which may name a limit.
+not_known := concat(": ", array.concat(["not known which shards this pod holds and which copies are in sync"], why)) if {
 	why := [text | text := input.target.member.unknown.shards]
-	r := {
-		"code": "shards.unknown",
-		"message": concat(": ", array.concat(["not known which shards this pod holds and which copies are in sync"], why)),
-	}
 }
 
 # METADATA

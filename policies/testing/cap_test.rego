@@ -11,6 +11,11 @@ default beyond_cap := set()
 beyond_cap := {{"code": "cap.full", "message": spent[0]}} if {
 	needs_room
 	count(spent) > 0
+} else := {{"code": "cap.full", "message": "another zone has pods down"}} if {
+	needs_room
+	zone := {identity_of(pod) | some pod in input.target.at_once.pods}
+	input.target.at_once
+	count(others_away - zone) > 0
 }
 
 # METADATA

@@ -6,7 +6,7 @@ package acm.testing
 #   A misspelled one would be ignored, and the test would ask about another world than it says. Those of facts and of
 #   the operation are the contract's.
 spec_keys := {
-	"application", "bootstrapping", "collectors", "disabled", "election", "history", "in_flight", "last_change", "max_unavailable", "members",
+	"application", "at_once", "bootstrapping", "collectors", "disabled", "election", "history", "in_flight", "last_change", "max_unavailable", "members",
 	"namespace", "nodes", "now", "operation", "options", "pods", "policy", "raw", "runs_actions", "sets", "shards", "waiting",
 }
 

@@ -99,11 +99,24 @@ target_of(spec, c) := object.union_n([
 	{"leaders": leaders | some leaders in leader_counts(c)},
 	{"shards": shards_of(spec, c, shards) | some shards in given_in(c.facts, "shards")},
 	{"zones": zones_of(spec, c) | c.op.type == "scale-in"},
+	{"at_once": at_once | some at_once in at_once_of(spec, c)},
 	{"others": others_of(c, members) | some members in given_in(c.facts, "members")},
 ]) if {
 	name := c.op.pod
 	down := count({n | some n in (object.keys(c.facts.pods) - c.up); n == name}) > 0
 }
+
+# METADATA
+# title: target.at_once
+# description: A list of one, or of none unless the pod may go with its zone.
+at_once_of(spec, c) := [{"zone": zone, "pods": sort(pods), "behind": sort(behind)} |
+	spec.at_once == true
+	c.op.type in {"deployment", "disruption"}
+	zone := c.facts.pods[c.op.pod].zone
+	others := object.keys(c.facts.pods) - {c.op.pod}
+	pods := {name | some name in others; c.facts.pods[name].zone == zone}
+	behind := others & {name | some shard in c.facts.shards; some name in shard.replicas; not name in shard.in_sync}
+]
 
 # METADATA
 # title: target.peers

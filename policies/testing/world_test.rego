@@ -17,6 +17,7 @@ package acm.testing
 #   | `pods` | none | by name; see below |
 #   | `sets` | from the pods, with `max_unavailable` 1 | replaces all sets |
 #   | `max_unavailable` | no cap | the cap of the application, and of each set that `sets` does not name |
+#   | `at_once` | false | true if the sets have `atOnce: Zone`. Give each pod a `zone` |
 #   | `members` | unknown | by pod. `{}` is a healthy, caught-up, voting follower that writes to its disk. A member with `unknown` has only the given fields |
 #   | `shards` | unknown | by name. `in_sync` defaults to `replicas`, and `min_in_sync` to 1 |
 #   | `election` | the only leader in `members`, for an hour | `{}` means unknown |

@@ -5,6 +5,7 @@ FULL       ?=
 size = $(if $(FULL),$(2),$(1))
 PODS       ?= $(call size,100,1000)
 ROUNDS     ?= $(call size,1,3)
+ZONE_PODS  ?= $(call size,9,60)
 FLEET_PODS ?= $(call size,300,10000)
 FLEET_SETS ?= $(call size,30,1000)
 UPGRADE_NODES ?= $(call size,6,30)
@@ -50,7 +51,7 @@ bench.facts: modules
 bench.rollout: controlplane
 	$(call say,$(ROUNDS) rounds with $(PODS) pods)
 	@.ci/modules $(PINNED)/kruise
-	@$(OFFLINE) go run ./test/bench/cmd/rollout --pods='$(PODS)' --rounds='$(ROUNDS)' $(BENCHFLAGS)
+	@$(OFFLINE) go run ./test/bench/cmd/rollout --pods='$(PODS)' --zone-pods='$(ZONE_PODS)' --rounds='$(ROUNDS)' $(BENCHFLAGS)
 
 # Drain every node of a pool, with PDBs alone and with Assent: time, and applications left short (FULL=1: UPGRADE_NODES=30 UPGRADE_APPS=100 ROUNDS=3 WAYS=pdb-node,pdb-zone,label-node,label-zone,recommended,maintain FLEETS=ready,lagging,zonal,local).
 bench.upgrade: controlplane

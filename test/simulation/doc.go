@@ -27,6 +27,7 @@
 //   - A Pod is deleted only under an unexpired grant of the deleter's leadership term, for exactly that Operation, pod, stage and UID.
 //   - One decision deletes at most one Pod, and never one that is already as desired.
 //   - No more pods are down than allowed, and a majority of voters stays up. Pods that fail after the approval do not count.
+//   - With atOnce, no pod is taken down while one of another zone is down.
 //   - A grant replaces only one that has ended or was never acted on. A paused set gets no grant.
 //   - The ACM approves no removal of a healthy pod beyond the cap, and none on facts older than another pod's last change.
 //   - A StatefulPod outlives its Pod. A PVC is deleted only under an approval of its own.

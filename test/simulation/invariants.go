@@ -26,6 +26,8 @@ type invariants struct {
 	removedNames []string
 	// wantedAt are the indices that were wanted when a decision was recorded.
 	wantedAt map[string]map[place]bool
+	// leftZone has the zone in which the operator deleted an index's pod, until the index is up again.
+	leftZone map[place]string
 	// misfortuneAt is when something last happened that nobody was asked about.
 	misfortuneAt time.Time
 	// claimsGo: a set that wants it so was deleted, and the garbage collector takes its claims.
@@ -48,7 +50,7 @@ type approved struct {
 }
 
 func newInvariants(w *World) *invariants {
-	return &invariants{w: w, approved: map[string][]approved{}, removed: map[types.UID]string{}, spent: map[string]types.UID{}, verdicts: map[string]int{}, wantedAt: map[string]map[place]bool{}}
+	return &invariants{w: w, leftZone: map[place]string{}, approved: map[string][]approved{}, removed: map[types.UID]string{}, spent: map[string]types.UID{}, verdicts: map[string]int{}, wantedAt: map[string]map[place]bool{}}
 }
 
 func (v *invariants) fail(format string, args ...any) {
@@ -137,6 +139,7 @@ func (v *invariants) podRemoved(wr apiserver.Write) {
 	v.deletions++
 	v.removedNames = append(v.removedNames, pod.Name)
 	v.budget(wr, pod, a)
+	v.noteZoneLeft(spod, pod)
 }
 
 // budget: what fell down by itself since the approval is nobody's fault; everything else counts.
@@ -162,6 +165,7 @@ func (v *invariants) budget(wr apiserver.Write, pod *corev1.Pod, a approved) {
 	if allowed := v.allowed(spod.Spec.Application); down > allowed {
 		v.fail("%s takes %s down while %d other pods are down; %d are allowed together", wr.Actor, pod.Name, down-1, allowed)
 	}
+	v.oneZone(wr, spod, pod, others)
 	app := v.w.application(spod.Spec.Application)
 	if v.w.careless != nil || v.w.policy != "etcd" || app.members[pod.Name] == nil || !app.members[pod.Name].up {
 		return
@@ -294,6 +298,7 @@ func (v *invariants) check() {
 		return
 	}
 	v.checkedAt = v.w.API.Version()
+	v.forgetZonesLeft()
 	templates := map[string]string{}
 	for _, r := range objects[*v1alpha1.Revision](v.w, revisionKind) {
 		content := r.Spec.Set + " " + string(r.Spec.Template.Raw)

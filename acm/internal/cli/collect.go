@@ -48,7 +48,7 @@ addresses must be reachable from here; if they are not, forward their ports and 
 
 For a Policy's file, spec.connection.ports applies, unless --pod or --annotation gives that port. The Policy's Secrets are not read.
 
-The command collects only once. So a leader counts as newly elected, and RabbitMQ's replicas may count as behind while clients write.
+The command collects only once. So a leader counts as newly elected, and a replica may count as behind while clients write much.
 
 -o json prints the facts as "acm eval --facts" reads them. The exit code is 1 if a collector fails as a whole.`,
 		Example: "  acm collect --bundle bundles/etcd --pod etcd-0=127.0.0.1:2379\n" +

@@ -94,6 +94,13 @@ spec:
                 maximum: 2147483647
                 minimum: 1
                 type: integer
+              atOnce:
+                description: |-
+                  AtOnce lets the pods of one zone be updated or drained together, as far as the policy approves each. Pods of two zones are then
+                  never taken down at once, and the first pod of a new revision goes alone. Write Zone for the nodes' zone, the key of another
+                  node label, or Set if each set is a zone. It changes the defaults of both caps to half of the pods. Default Pod.
+                pattern: ^([a-z0-9][-a-z0-9.]{0,252}/)?[A-Za-z0-9][-A-Za-z0-9_.]{0,62}$
+                type: string
               canaries:
                 description: |-
                   Canaries run other templates on some indices. A canary with an invalid template leaves its pods as they are, and the condition

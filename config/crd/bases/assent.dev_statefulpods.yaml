@@ -444,6 +444,11 @@ spec:
                     - disruption
                     - swap
                     type: string
+                  zone:
+                    description: Zone is the one with whose other pods this pod may
+                      be down, under the set's atOnce. It is empty for a pod that
+                      goes alone.
+                    type: string
                 required:
                 - decision
                 - operation

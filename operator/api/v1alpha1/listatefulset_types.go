@@ -153,6 +153,13 @@ type LiStatefulSetSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	ApplicationMaxUnavailable *int32 `json:"applicationMaxUnavailable,omitempty"`
 
+	// AtOnce lets the pods of one zone be updated or drained together, as far as the policy approves each. Pods of two zones are then
+	// never taken down at once, and the first pod of a new revision goes alone. Write Zone for the nodes' zone, the key of another
+	// node label, or Set if each set is a zone. It changes the defaults of both caps to half of the pods. Default Pod.
+	//
+	// +optional
+	AtOnce AtOnce `json:"atOnce,omitempty"`
+
 	// MinReadySeconds is how long a pod must be Ready before it counts as available.
 	//
 	// +optional

@@ -16,6 +16,12 @@ type GuardOptions struct {
 	// +optional
 	ApplicationMaxUnavailable *int32 `json:"applicationMaxUnavailable,omitempty"`
 
+	// AtOnce lets the pods of one zone be updated or drained together, as far as the policy approves each. Pods of two zones are then
+	// never taken down at once, and the first pod of a new revision goes alone. Write Zone for the nodes' zone, the key of another
+	// node label, or Set if each set is a zone. It changes the defaults of both caps to half of the pods. Default Pod.
+	// +optional
+	AtOnce AtOnce `json:"atOnce,omitempty"`
+
 	// ProgressDeadlineSeconds is how long a guarded pod may take to become available before the condition Stalled reports it. Default 600.
 	// +kubebuilder:validation:Minimum=1
 	// +optional

@@ -168,6 +168,8 @@ type Grant struct {
 	// LosesDisksOn names the node that goes for good, if the approval also covers the loss of the guarded pod's local disks there.
 	// +optional
 	LosesDisksOn string `json:"losesDisksOn,omitempty"`
+	// Zone is the one with whose other pods this pod may be down, under the set's atOnce. It is empty for a pod that goes alone.
+	Zone string `json:"zone,omitempty"`
 	// Previous is what was approved before. It is restored if the grant is never acted on.
 	// +optional
 	Previous *Approved `json:"previous,omitempty"`

@@ -25,6 +25,7 @@ import (
 type guardRun struct {
 	*plugin
 	policy, application string
+	atOnce              string
 	off, print, dryRun  bool
 	observe             bool
 	all, allNamespaces  bool
@@ -41,6 +42,7 @@ func (p *plugin) guardCommand() *cobra.Command {
 			"With -A or --all, --observe starts a trial for every replicated application, and --off ends it. " +
 			"Without --observe or --off, guard enforces the trial for each application whose members the ACM sees.",
 		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --observe\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off\n" +
+			"  kubectl assent guard db --at-once Zone\n" +
 			"  kubectl assent guard -A --observe\n  kubectl assent guard -A\n  kubectl assent guard -A --off",
 		Args: g.validateArgs, RunE: g.run,
 		ValidArgsFunction: func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
@@ -50,6 +52,7 @@ func (p *plugin) guardCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&g.policy, "policy", "", "name of the policy; the policy named default looks at pods only (default: the one that scan suggests)")
 	f.StringVar(&g.application, "application", "", "application name for sets that share a policy and a cap (default: as scan suggests; with --policy, the set's name)")
+	f.StringVar(&g.atOnce, "at-once", "", "let the pods of one zone go together: Zone, the key of another node label, or Set if each set is a zone; Pod ends that")
 	f.BoolVar(&g.observe, "observe", false, "start a trial: create a Policy in mode Observe, which blocks nothing and records what it would block")
 	f.BoolVar(&g.all, "all", false, "start, enforce or end a trial for all replicated applications of the namespace")
 	f.BoolVarP(&g.allNamespaces, "all-namespaces", "A", false, "the same as --all, for all namespaces")
@@ -74,6 +77,10 @@ func (g *guardRun) validateArgs(cmd *cobra.Command, names []string) error {
 		return fmt.Errorf("want the names of sets, without their kind, as in: %s db; or --all or -A for a trial of many%s", cmd.CommandPath(), describeArguments(names))
 	case g.off && (g.policy != "" || g.application != "" || g.print || g.observe):
 		return errors.New("give either --policy, as in --policy default, or --off alone")
+	case cmd.Flags().Changed("at-once") && (many || g.off):
+		return errors.New("--at-once is for the applications that you name; leave out -A, --all and --off")
+	case cmd.Flags().Changed("at-once") && change.CheckAtOnce(g.atOnce) != nil:
+		return change.CheckAtOnce(g.atOnce)
 	case g.wait < 0:
 		return fmt.Errorf("--wait: %s is negative; write a duration such as 20s, or 0", g.wait)
 	case cmd.Flags().Changed("policy"): // an empty variable in a script must not leave the choice to scan
@@ -107,6 +114,13 @@ func (g *guardRun) run(cmd *cobra.Command, names []string) (err error) {
 		message, err := g.guardApplication(ctx, e, a)
 		if err != nil {
 			return err
+		}
+		if g.atOnce != "" {
+			written, err := e.WriteAtOnce(ctx, a)
+			if err != nil {
+				return err
+			}
+			message += "\n" + written
 		}
 		if trial := a.TrialNote(g.userShell(cmd).Kubectl); trial != "" {
 			message += "\n" + trial
@@ -163,7 +177,7 @@ func (g *guardRun) unguardSets(ctx context.Context, e change.Editor, prefix stri
 // chooseApplications returns the applications of the named sets, or an error if one cannot be guarded. With --policy, the applications have
 // only the named sets.
 func (g *guardRun) chooseApplications(cmd *cobra.Command, names []string) ([]scan.Application, scan.Systems, error) {
-	request := scan.Request{Sets: names, Policy: g.policy, Application: g.application, Observe: g.observe}
+	request := scan.Request{Sets: names, Policy: g.policy, Application: g.application, Observe: g.observe, AtOnce: v1alpha1.AtOnce(g.atOnce)}
 	scanned, systems, err := g.runScan(cmd, filenames{}, false, request)
 	if err != nil {
 		return nil, nil, err
@@ -235,7 +249,7 @@ func (g *guardRun) printFirstFacts(cmd *cobra.Command, applications []scan.Appli
 		r := &report.Reporter{Cluster: &snapshot.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.userShell(cmd), Now: g.clock.Now()}
 		extendsKnownSystem := a.Plan.Create != nil && a.System != ""
 		asksMembers := systems.Named(a.Plan.Policy) != nil || extendsKnownSystem
-		newGuard := report.NewGuard{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asksMembers}
+		newGuard := report.NewGuard{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asksMembers, AtOnce: a.Plan.AtOnce}
 		if a.Plan.Group != "" {
 			ready := slices.DeleteFunc(slices.Clone(a.Pods), func(p scan.Pod) bool { return !p.Ready })
 			newGuard.Sets = []string{a.Plan.Group}

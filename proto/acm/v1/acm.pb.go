@@ -2401,7 +2401,10 @@ type EvaluateRequest struct {
 	Images    map[string]*Images `protobuf:"bytes,15,rep,name=images,proto3" json:"images,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Preparing []*Preparing       `protobuf:"bytes,16,rep,name=preparing,proto3" json:"preparing,omitempty"`
 	// The operator calls RunAction for needs that have by_acm.
-	RunsActions   bool `protobuf:"varint,17,opt,name=runs_actions,json=runsActions,proto3" json:"runs_actions,omitempty"`
+	RunsActions bool `protobuf:"varint,17,opt,name=runs_actions,json=runsActions,proto3" json:"runs_actions,omitempty"`
+	// By pod: its zone, if the sets let a zone go at once. Unless this is empty, the operator takes a pod down only while all others
+	// that are down have the same zone. A pod that is not listed goes alone. The caps apply too.
+	Zones         map[string]string `protobuf:"bytes,18,rep,name=zones,proto3" json:"zones,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2553,6 +2556,13 @@ func (x *EvaluateRequest) GetRunsActions() bool {
 		return x.RunsActions
 	}
 	return false
+}
+
+func (x *EvaluateRequest) GetZones() map[string]string {
+	if x != nil {
+		return x.Zones
+	}
+	return nil
 }
 
 type EvaluateResponse struct {
@@ -4686,7 +4696,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\aBacklog\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12,\n" +
 	"\aindices\x18\x02 \x03(\v2\x12.acm.v1.IndexRangeR\aindices\x12\x12\n" +
-	"\x04pods\x18\x03 \x03(\tR\x04pods\"\xe9\x06\n" +
+	"\x04pods\x18\x03 \x03(\tR\x04pods\"\xdd\a\n" +
 	"\x0fEvaluateRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\asession\x18\x02 \x01(\v2\x0f.acm.v1.SessionR\asession\x12%\n" +
@@ -4707,10 +4717,15 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\aomitted\x18\x0e \x01(\v2\x0f.acm.v1.OmittedR\aomitted\x12;\n" +
 	"\x06images\x18\x0f \x03(\v2#.acm.v1.EvaluateRequest.ImagesEntryR\x06images\x12/\n" +
 	"\tpreparing\x18\x10 \x03(\v2\x11.acm.v1.PreparingR\tpreparing\x12!\n" +
-	"\fruns_actions\x18\x11 \x01(\bR\vrunsActions\x1aI\n" +
+	"\fruns_actions\x18\x11 \x01(\bR\vrunsActions\x128\n" +
+	"\x05zones\x18\x12 \x03(\v2\".acm.v1.EvaluateRequest.ZonesEntryR\x05zones\x1aI\n" +
 	"\vImagesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
-	"\x05value\x18\x02 \x01(\v2\x0e.acm.v1.ImagesR\x05value:\x028\x01\"\xe6\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x0e.acm.v1.ImagesR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"ZonesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe6\x01\n" +
 	"\x10EvaluateResponse\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12%\n" +
@@ -5026,7 +5041,7 @@ func file_acm_v1_acm_proto_rawDescGZIP() []byte {
 }
 
 var file_acm_v1_acm_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_acm_v1_acm_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_acm_v1_acm_proto_goTypes = []any{
 	(ReasonEnd)(0),                        // 0: acm.v1.ReasonEnd
 	(ReasonCost)(0),                       // 1: acm.v1.ReasonCost
@@ -5084,43 +5099,44 @@ var file_acm_v1_acm_proto_goTypes = []any{
 	nil,                                   // 53: acm.v1.Instance.NeedsEntry
 	nil,                                   // 54: acm.v1.Images.ByContainerEntry
 	nil,                                   // 55: acm.v1.EvaluateRequest.ImagesEntry
-	nil,                                   // 56: acm.v1.Decision.ParametersEntry
-	nil,                                   // 57: acm.v1.PreviewUpdate.ImagesFromEntry
-	nil,                                   // 58: acm.v1.PreviewUpdate.ImagesToEntry
-	(*durationpb.Duration)(nil),           // 59: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 60: google.protobuf.Timestamp
-	(*structpb.Struct)(nil),               // 61: google.protobuf.Struct
-	(*descriptorpb.EnumValueOptions)(nil), // 62: google.protobuf.EnumValueOptions
+	nil,                                   // 56: acm.v1.EvaluateRequest.ZonesEntry
+	nil,                                   // 57: acm.v1.Decision.ParametersEntry
+	nil,                                   // 58: acm.v1.PreviewUpdate.ImagesFromEntry
+	nil,                                   // 59: acm.v1.PreviewUpdate.ImagesToEntry
+	(*durationpb.Duration)(nil),           // 60: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 61: google.protobuf.Timestamp
+	(*structpb.Struct)(nil),               // 62: google.protobuf.Struct
+	(*descriptorpb.EnumValueOptions)(nil), // 63: google.protobuf.EnumValueOptions
 }
 var file_acm_v1_acm_proto_depIdxs = []int32{
-	59,  // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
-	59,  // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
+	60,  // 0: acm.v1.Session.age:type_name -> google.protobuf.Duration
+	60,  // 1: acm.v1.Session.exclusive_for:type_name -> google.protobuf.Duration
 	11,  // 2: acm.v1.PodSet.wanted:type_name -> acm.v1.IndexRange
 	11,  // 3: acm.v1.PodSet.ever_available:type_name -> acm.v1.IndexRange
-	60,  // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
-	60,  // 5: acm.v1.PodSet.unseen_since:type_name -> google.protobuf.Timestamp
+	61,  // 4: acm.v1.PodSet.canaries_done_at:type_name -> google.protobuf.Timestamp
+	61,  // 5: acm.v1.PodSet.unseen_since:type_name -> google.protobuf.Timestamp
 	4,   // 6: acm.v1.OperationSummary.type:type_name -> acm.v1.OperationType
 	4,   // 7: acm.v1.Instance.type:type_name -> acm.v1.OperationType
 	5,   // 8: acm.v1.Instance.stage:type_name -> acm.v1.Stage
 	6,   // 9: acm.v1.Instance.state:type_name -> acm.v1.InstanceState
-	60,  // 10: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
-	60,  // 11: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
-	60,  // 12: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
+	61,  // 10: acm.v1.Instance.waiting_since:type_name -> google.protobuf.Timestamp
+	61,  // 11: acm.v1.Instance.deadline:type_name -> google.protobuf.Timestamp
+	61,  // 12: acm.v1.Instance.state_since:type_name -> google.protobuf.Timestamp
 	20,  // 13: acm.v1.Instance.old_claims:type_name -> acm.v1.OldClaim
 	53,  // 14: acm.v1.Instance.needs:type_name -> acm.v1.Instance.NeedsEntry
-	60,  // 15: acm.v1.Instance.prepared_since:type_name -> google.protobuf.Timestamp
-	60,  // 16: acm.v1.Instance.prepared_until:type_name -> google.protobuf.Timestamp
-	60,  // 17: acm.v1.NeedStatus.since:type_name -> google.protobuf.Timestamp
-	60,  // 18: acm.v1.NeedStatus.called_at:type_name -> google.protobuf.Timestamp
+	61,  // 15: acm.v1.Instance.prepared_since:type_name -> google.protobuf.Timestamp
+	61,  // 16: acm.v1.Instance.prepared_until:type_name -> google.protobuf.Timestamp
+	61,  // 17: acm.v1.NeedStatus.since:type_name -> google.protobuf.Timestamp
+	61,  // 18: acm.v1.NeedStatus.called_at:type_name -> google.protobuf.Timestamp
 	54,  // 19: acm.v1.Images.by_container:type_name -> acm.v1.Images.ByContainerEntry
-	60,  // 20: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
+	61,  // 20: acm.v1.OldClaim.created:type_name -> google.protobuf.Timestamp
 	4,   // 21: acm.v1.Holding.type:type_name -> acm.v1.OperationType
 	5,   // 22: acm.v1.Holding.stage:type_name -> acm.v1.Stage
-	60,  // 23: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
-	60,  // 24: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
+	61,  // 23: acm.v1.Holding.approved_at:type_name -> google.protobuf.Timestamp
+	61,  // 24: acm.v1.DisabledCheck.until:type_name -> google.protobuf.Timestamp
 	11,  // 25: acm.v1.DisabledCheck.indices:type_name -> acm.v1.IndexRange
 	5,   // 26: acm.v1.Forced.stage:type_name -> acm.v1.Stage
-	60,  // 27: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
+	61,  // 27: acm.v1.Forced.until:type_name -> google.protobuf.Timestamp
 	26,  // 28: acm.v1.Omitted.backlog:type_name -> acm.v1.Backlog
 	11,  // 29: acm.v1.Backlog.indices:type_name -> acm.v1.IndexRange
 	9,   // 30: acm.v1.EvaluateRequest.application:type_name -> acm.v1.Application
@@ -5137,79 +5153,80 @@ var file_acm_v1_acm_proto_depIdxs = []int32{
 	25,  // 41: acm.v1.EvaluateRequest.omitted:type_name -> acm.v1.Omitted
 	55,  // 42: acm.v1.EvaluateRequest.images:type_name -> acm.v1.EvaluateRequest.ImagesEntry
 	17,  // 43: acm.v1.EvaluateRequest.preparing:type_name -> acm.v1.Preparing
-	29,  // 44: acm.v1.EvaluateResponse.decisions:type_name -> acm.v1.Decision
-	5,   // 45: acm.v1.Decision.stage:type_name -> acm.v1.Stage
-	7,   // 46: acm.v1.Decision.verdict:type_name -> acm.v1.Verdict
-	30,  // 47: acm.v1.Decision.reasons:type_name -> acm.v1.Reason
-	30,  // 48: acm.v1.Decision.warnings:type_name -> acm.v1.Reason
-	31,  // 49: acm.v1.Decision.needs:type_name -> acm.v1.Need
-	56,  // 50: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
-	59,  // 51: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
-	59,  // 52: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
-	59,  // 53: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
-	61,  // 54: acm.v1.Reason.details:type_name -> google.protobuf.Struct
-	59,  // 55: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
-	2,   // 56: acm.v1.Reason.author:type_name -> acm.v1.ReasonAuthor
-	3,   // 57: acm.v1.Reason.kind:type_name -> acm.v1.ReasonKind
-	0,   // 58: acm.v1.Reason.ends:type_name -> acm.v1.ReasonEnd
-	1,   // 59: acm.v1.Reason.cost:type_name -> acm.v1.ReasonCost
-	61,  // 60: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
-	9,   // 61: acm.v1.WatchRequest.application:type_name -> acm.v1.Application
-	9,   // 62: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
-	4,   // 63: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
-	35,  // 64: acm.v1.PreviewRequest.updates:type_name -> acm.v1.PreviewUpdate
-	5,   // 65: acm.v1.PreviewRequest.stage:type_name -> acm.v1.Stage
-	57,  // 66: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
-	58,  // 67: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
-	29,  // 68: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
-	39,  // 69: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
-	9,   // 70: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
-	60,  // 71: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
-	9,   // 72: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
-	39,  // 73: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
-	45,  // 74: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
-	61,  // 75: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
-	46,  // 76: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
-	42,  // 77: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
-	43,  // 78: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
-	60,  // 79: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
-	44,  // 80: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
-	60,  // 81: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
-	60,  // 82: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
-	5,   // 83: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
-	60,  // 84: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
-	9,   // 85: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
-	60,  // 86: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
-	9,   // 87: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
-	29,  // 88: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
-	9,   // 89: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
-	60,  // 90: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
-	29,  // 91: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
-	51,  // 92: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
-	52,  // 93: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
-	59,  // 94: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
-	15,  // 95: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
-	16,  // 96: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
-	62,  // 97: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
-	27,  // 98: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
-	32,  // 99: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
-	34,  // 100: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
-	37,  // 101: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
-	40,  // 102: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
-	47,  // 103: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
-	49,  // 104: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
-	28,  // 105: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
-	33,  // 106: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
-	36,  // 107: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
-	38,  // 108: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
-	41,  // 109: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
-	48,  // 110: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
-	50,  // 111: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
-	105, // [105:112] is the sub-list for method output_type
-	98,  // [98:105] is the sub-list for method input_type
-	98,  // [98:98] is the sub-list for extension type_name
-	97,  // [97:98] is the sub-list for extension extendee
-	0,   // [0:97] is the sub-list for field type_name
+	56,  // 44: acm.v1.EvaluateRequest.zones:type_name -> acm.v1.EvaluateRequest.ZonesEntry
+	29,  // 45: acm.v1.EvaluateResponse.decisions:type_name -> acm.v1.Decision
+	5,   // 46: acm.v1.Decision.stage:type_name -> acm.v1.Stage
+	7,   // 47: acm.v1.Decision.verdict:type_name -> acm.v1.Verdict
+	30,  // 48: acm.v1.Decision.reasons:type_name -> acm.v1.Reason
+	30,  // 49: acm.v1.Decision.warnings:type_name -> acm.v1.Reason
+	31,  // 50: acm.v1.Decision.needs:type_name -> acm.v1.Need
+	57,  // 51: acm.v1.Decision.parameters:type_name -> acm.v1.Decision.ParametersEntry
+	60,  // 52: acm.v1.Decision.facts_age:type_name -> google.protobuf.Duration
+	60,  // 53: acm.v1.Decision.expires_after:type_name -> google.protobuf.Duration
+	60,  // 54: acm.v1.Decision.retry_after:type_name -> google.protobuf.Duration
+	62,  // 55: acm.v1.Reason.details:type_name -> google.protobuf.Struct
+	60,  // 56: acm.v1.Reason.retry_after:type_name -> google.protobuf.Duration
+	2,   // 57: acm.v1.Reason.author:type_name -> acm.v1.ReasonAuthor
+	3,   // 58: acm.v1.Reason.kind:type_name -> acm.v1.ReasonKind
+	0,   // 59: acm.v1.Reason.ends:type_name -> acm.v1.ReasonEnd
+	1,   // 60: acm.v1.Reason.cost:type_name -> acm.v1.ReasonCost
+	62,  // 61: acm.v1.Need.parameters:type_name -> google.protobuf.Struct
+	9,   // 62: acm.v1.WatchRequest.application:type_name -> acm.v1.Application
+	9,   // 63: acm.v1.PreviewRequest.application:type_name -> acm.v1.Application
+	4,   // 64: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
+	35,  // 65: acm.v1.PreviewRequest.updates:type_name -> acm.v1.PreviewUpdate
+	5,   // 66: acm.v1.PreviewRequest.stage:type_name -> acm.v1.Stage
+	58,  // 67: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
+	59,  // 68: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
+	29,  // 69: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
+	39,  // 70: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
+	9,   // 71: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
+	61,  // 72: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
+	9,   // 73: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
+	39,  // 74: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
+	45,  // 75: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
+	62,  // 76: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
+	46,  // 77: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
+	42,  // 78: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
+	43,  // 79: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
+	61,  // 80: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
+	44,  // 81: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
+	61,  // 82: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
+	61,  // 83: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
+	5,   // 84: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
+	61,  // 85: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
+	9,   // 86: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
+	61,  // 87: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
+	9,   // 88: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
+	29,  // 89: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
+	9,   // 90: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
+	61,  // 91: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
+	29,  // 92: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
+	51,  // 93: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
+	52,  // 94: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
+	60,  // 95: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
+	15,  // 96: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
+	16,  // 97: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
+	63,  // 98: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
+	27,  // 99: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
+	32,  // 100: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
+	34,  // 101: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
+	37,  // 102: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
+	40,  // 103: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
+	47,  // 104: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
+	49,  // 105: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
+	28,  // 106: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
+	33,  // 107: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
+	36,  // 108: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
+	38,  // 109: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
+	41,  // 110: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
+	48,  // 111: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
+	50,  // 112: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
+	106, // [106:113] is the sub-list for method output_type
+	99,  // [99:106] is the sub-list for method input_type
+	99,  // [99:99] is the sub-list for extension type_name
+	98,  // [98:99] is the sub-list for extension extendee
+	0,   // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_acm_proto_init() }
@@ -5224,7 +5241,7 @@ func file_acm_v1_acm_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acm_v1_acm_proto_rawDesc), len(file_acm_v1_acm_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   50,
+			NumMessages:   51,
 			NumExtensions: 1,
 			NumServices:   2,
 		},

@@ -52,6 +52,8 @@ type Cluster struct {
 	APIServerArgs []string
 	// KwokStages are further stages of the fake nodes.
 	KwokStages string
+	// Bundles are those that the ACM loads beside default.
+	Bundles []string
 }
 
 // Bed is a control plane with the product installed. No controller of sets runs until the caller starts one.
@@ -99,7 +101,7 @@ func (b *Bed) start(ctx context.Context, c Cluster) (err error) {
 	// and would catch up on their objects in the middle of a job.
 	early := []string{"serviceaccount-controller", "root-ca-certificate-publisher-controller"}
 	b.Stack, err = stack.Start(ctx, stack.Options{
-		Bundles: []string{"default"}, Dir: b.Path(""), Root: b.o.Root, Programs: filepath.Join(b.o.Dir, "bin"), Idle: true,
+		Bundles: append([]string{"default"}, c.Bundles...), Dir: b.Path(""), Root: b.o.Root, Programs: filepath.Join(b.o.Dir, "bin"), Idle: true,
 		// Without leader election, as kube-controller-manager here: on a busy machine either would be lost for no fault of its own.
 		OperatorArgs: []string{"--leader-elect=false", "--pprof-bind-address", b.profiled[Operator]},
 		ACMArgs:      []string{"--pprof", b.profiled[ACM]},

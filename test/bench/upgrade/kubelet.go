@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -23,27 +22,6 @@ import (
 
 	"assent.dev/assent/test/bench/testbed"
 )
-
-// leavePods outweighs kwok's other stages for pods, and is never due. So kwok plays only the nodes.
-const leavePods = `---
-apiVersion: kwok.x-k8s.io/v1alpha1
-kind: Stage
-metadata:
-  name: leave-pods
-spec:
-  resourceRef:
-    apiGroup: v1
-    kind: Pod
-  selector:
-    matchExpressions:
-      - key: .metadata.name
-        operator: Exists
-  weight: 1
-  delay:
-    durationMilliseconds: 86400000
-  next:
-    statusTemplate: "{}"
-`
 
 // Each member serves its status on a loopback address of its own, which is its Pod's IP.
 var podNetwork = netip.MustParsePrefix("127.50.0.0/16")
@@ -144,10 +122,10 @@ func (k *kubelet) start(ctx context.Context, app application, pod *corev1.Pod) {
 	go func() {
 		var delay time.Duration
 		if k.delayed.Load() {
-			k.after(ctx, 0, func() error { return k.report(ctx, pod, ip, started, corev1.ConditionFalse) })
+			k.after(ctx, 0, func() error { return testbed.ReportPod(ctx, k.clients, pod, ip, started, corev1.ConditionFalse) })
 			delay = k.Start - time.Since(started.Time)
 		}
-		k.after(ctx, delay, func() error { return k.report(ctx, pod, ip, started, corev1.ConditionTrue) })
+		k.after(ctx, delay, func() error { return testbed.ReportPod(ctx, k.clients, pod, ip, started, corev1.ConditionTrue) })
 	}()
 }
 
@@ -170,23 +148,4 @@ func (k *kubelet) after(ctx context.Context, delay time.Duration, write func() e
 	if err := write(); err != nil && ctx.Err() == nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 		k.fail(fmt.Errorf("writing a pod as its kubelet: %w", err))
 	}
-}
-
-func (k *kubelet) report(ctx context.Context, pod *corev1.Pod, ip string, started metav1.Time, ready corev1.ConditionStatus) error {
-	container := pod.Spec.Containers[0]
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": pod.UID}, "status": corev1.PodStatus{
-		Phase: corev1.PodRunning, PodIP: ip, StartTime: &started,
-		Conditions: []corev1.PodCondition{
-			{Type: corev1.ContainersReady, Status: ready, LastTransitionTime: metav1.Now()},
-			{Type: corev1.PodReady, Status: ready, LastTransitionTime: metav1.Now()},
-		},
-		ContainerStatuses: []corev1.ContainerStatus{{
-			Name: container.Name, Image: container.Image, Ready: ready == corev1.ConditionTrue, Started: ptr.To(true),
-			State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: started}},
-		}},
-	}})
-	if err == nil {
-		_, err = k.clients.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status")
-	}
-	return err
 }

@@ -105,7 +105,7 @@ func (t *turn) bound() (least time.Duration) {
 func (t *turn) run(ctx context.Context) (err error) {
 	t.Bound = t.bound()
 	t.bed, err = testbed.Start(ctx, t.o.Options, testbed.Cluster{
-		Name: fmt.Sprintf("%s-%s-%d", t.Fleet, t.Way, t.Round+1), Nodes: t.o.Nodes, Zones: zones, KwokStages: leavePods,
+		Name: fmt.Sprintf("%s-%s-%d", t.Fleet, t.Way, t.Round+1), Nodes: t.o.Nodes, Zones: zones, KwokStages: testbed.LeavePods,
 	})
 	if err != nil {
 		return err

@@ -90,6 +90,7 @@ type batch struct {
 	snapshot *facts.Snapshot
 	fresh    freshness
 	cap      decision.CapUsage
+	zones    *decision.ZoneUsage
 	// tooNew is the fault that allows a new leader only to add pods. It is nil if the leader may do everything.
 	tooNew *decision.SystemError
 	// locked are the steps in flight, by pod. Only a preview sets it: an operator leaves steps on such pods out of its request.
@@ -127,7 +128,7 @@ func (ev *Evaluator) newBatch(ctx context.Context, s *decision.State, p contract
 	b := &batch{
 		Evaluator: ev, policy: p, snapshot: snapshot, fresh: newFreshness(p.Manifest(), s, snapshot, ev.flight.changedAt, now),
 		cap: decision.NewCapUsage(s.Caps), unchanged: ev.previous.isUnchangedIn(current), viewsWithout: map[string]factsView{},
-		cached: make(map[decision.Step]*cachedResult, len(ev.cached)), deadline: now.Add(ev.timeForBatch(ctx)),
+		cached: make(map[decision.Step]*cachedResult, len(ev.cached)), deadline: now.Add(ev.timeForBatch(ctx)), zones: decision.NewZoneUsage(s, snapshot, flight),
 		inputs: decision.Batch{
 			Now: now, State: s, Flight: flight, History: s.History.At(now), Options: p.Options, BacklogPods: ev.backlogCache.Pods(s.Backlog),
 		},
@@ -185,6 +186,7 @@ func (b *batch) decideInstance(ctx context.Context, i *decision.Instance) *decis
 	}
 	// The policy is still evaluated for the first step that a cap blocks, so that users see its reasons too.
 	blocked, firstBlocked := b.cap.Blocks(i)
+	blocked = cmp.Or(blocked, b.zones.Blocks(i, b.cap))
 	if blocked != "" && !firstBlocked && !b.mayPrepare(i) {
 		return b.systemDefer(i, capFull(blocked))
 	}
@@ -275,6 +277,7 @@ func (b *batch) recordVerdict(i *decision.Instance, d *decision.Decision, basisK
 		d.RebuildChecked = i.Cause == decision.CauseRebuild
 		b.inputs.Flight.Approve(i, d.ID)
 		b.cap.Take(i)
+		b.zones.Take(i)
 		if i.TakesDown() && !i.OutOfService { // a pod that is out of service is in the history since an earlier stage
 			b.inputs.History = b.inputs.History.With(now)
 		}

@@ -72,6 +72,12 @@ func (b CapUsage) Blocks(i *Instance) (why string, first bool) {
 	return "", false
 }
 
+// countsOnly reports whether the application's cap counts no other unit than this one.
+func (b CapUsage) countsOnly(unit string) bool {
+	all := b[""]
+	return all != nil && (len(all.taken) == 0 || (len(all.taken) == 1 && all.taken[unit]))
+}
+
 // hasRoomFor reports whether the count is within the limit once the unit is counted too.
 func (r *capCount) hasRoomFor(unit string) bool {
 	if r.taken[unit] {

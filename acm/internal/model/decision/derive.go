@@ -25,6 +25,8 @@ type Batch struct {
 	sets map[string]*SetRef
 	// podsByType has the results of podsWithInstanceOf.
 	podsByType map[Type][]string
+	// podsByZone has the pods of State.Zones, sorted.
+	podsByZone map[string][]string
 	// drained are the pods that an instance took out of service.
 	drained map[string]bool
 }
@@ -261,6 +263,7 @@ func (d *derivation) targetInput() Target {
 		t.Zones = d.targetZones(p)
 	}
 	t.Peers = d.targetPeers()
+	t.AtOnce = d.targetAtOnce()
 	if d.snapshot.Members() != nil {
 		t.Others = &Others{
 			Lagging: namesWithout(d.View.lagging, d.step.Pod),

@@ -15,21 +15,10 @@ const lostAfter = 30 * time.Second
 // It is for requests without the operator's count: a preview, `acm eval`, and a request from an operator that sends no caps.
 func (s *State) Estimated(snapshot *facts.Snapshot, flight *Flight, now time.Time) *State {
 	taken := map[string][]string{}
-	take := func(set string, index int) {
+	eachDownPod(snapshot, flight, func(_, set string, index int) {
 		unit := capUnitOf(set, index)
 		taken[set], taken[""] = append(taken[set], unit), append(taken[""], unit) // the set's cap, and the application's
-	}
-	for name := range snapshot.Index().Unavailable.All() {
-		p := snapshot.Pods().Get(name)
-		if p != nil && snapshot.EverAvailable(p.Set, p.Index) && !indexHasAvailablePod(snapshot, p.Set, p.Index) {
-			take(p.Set, p.Index)
-		}
-	}
-	for _, step := range flight.steps {
-		if step.TakesDown() {
-			take(step.Set, step.Index)
-		}
-	}
+	})
 	for _, units := range taken {
 		slices.Sort(units)
 	}
@@ -49,6 +38,22 @@ func (s *State) Estimated(snapshot *facts.Snapshot, flight *Flight, now time.Tim
 		}
 	}
 	return &e
+}
+
+// eachDownPod visits the pods that count against the caps: those that have served and are unavailable, and those that a step takes down.
+// It may visit a pod twice.
+func eachDownPod(snapshot *facts.Snapshot, flight *Flight, visit func(pod, set string, index int)) {
+	for name := range snapshot.Index().Unavailable.All() {
+		p := snapshot.Pods().Get(name)
+		if p != nil && snapshot.EverAvailable(p.Set, p.Index) && !indexHasAvailablePod(snapshot, p.Set, p.Index) {
+			visit(name, p.Set, p.Index)
+		}
+	}
+	for _, step := range flight.steps {
+		if step.TakesDown() {
+			visit(step.Pod, step.Set, step.Index)
+		}
+	}
 }
 
 // isCapExempt reports whether a step may go beyond a full cap, because its pod does not exist or will not serve again soon.

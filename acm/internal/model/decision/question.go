@@ -169,6 +169,16 @@ type Target struct {
 	Zones    *TargetZones            `json:"zones,omitempty"`
 	Others   *Others                 `json:"others,omitempty"`
 	Peers    Names                   `json:"peers"`
+	// AtOnce is nil unless the pod may be down together with the others of its zone.
+	AtOnce *AtOnce `json:"at_once,omitempty"`
+}
+
+// AtOnce describes the zone that may go at once. Pods are its other pods.
+// Behind are the other pods, of any zone, with a copy of a shard that is not in sync. Both lists are complete and sorted.
+type AtOnce struct {
+	Zone   string   `json:"zone"`
+	Pods   []string `json:"pods"`
+	Behind []string `json:"behind"`
 }
 
 // Membership describes one group that the target is in. The counts of others never include the target.

@@ -33,6 +33,8 @@ type State struct {
 	Preparing []Preparing
 	// RunsActions is true if the operator has the ACM run its own actions.
 	RunsActions bool
+	// Zones has the zone of each pod that may be down with the others of that zone. It is empty unless the sets allow that.
+	Zones map[string]string
 }
 
 // ApplicationRef identifies an application; Policy names its bundle.

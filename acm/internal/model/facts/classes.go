@@ -2,6 +2,7 @@ package facts
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -53,7 +54,13 @@ func (c *Class) addShard(id, leader string) {
 }
 
 // Classes has the placement classes of one table of shards.
-type Classes struct{ byPod map[string][]*Class }
+type Classes struct {
+	byPod  map[string][]*Class
+	behind []string
+}
+
+// PodsBehind returns the replicas that have a copy which is not in sync, sorted. Callers must not change the list.
+func (c *Classes) PodsBehind() []string { return c.behind }
 
 // OfPod returns the classes of which the pod has a copy, sorted by their examples. Callers must not change the list.
 func (c *Classes) OfPod(pod string) []*Class { return c.byPod[pod] }
@@ -81,14 +88,19 @@ func groupIntoClasses(shards *Table[Shard]) *Classes {
 	}
 	slices.SortFunc(all, func(a, b *Class) int { return strings.Compare(a.Example, b.Example) })
 	classes := &Classes{byPod: map[string][]*Class{}}
+	behind := map[string]bool{}
 	for _, class := range all {
 		for i, pod := range class.Replicas {
+			if _, inSync := slices.BinarySearch(class.InSync, pod); !inSync {
+				behind[pod] = true
+			}
 			listedTwice := i > 0 && class.Replicas[i-1] == pod
 			if !listedTwice {
 				classes.byPod[pod] = append(classes.byPod[pod], class)
 			}
 		}
 	}
+	classes.behind = slices.Sorted(maps.Keys(behind))
 	return classes
 }
 

@@ -34,20 +34,26 @@ var cutLists = []cutList{
 
 var (
 	shardGroupsPath = []string{"input", "target", "groups", "shard"}
-	allShardsPath   = []string{"data", "facts", "shards"}
+	// anyGroupsPath has a computed key, which may be shard.
+	anyGroupsPath = []string{"input", "target", "groups", ""}
+	allPeersPath  = []string{"input", "target", "peers", "all"}
+	allShardsPath = []string{"data", "facts", "shards"}
 )
 
 // checkCutLists warns of a rule that searches or counts a list of examples. Putting one into a message is what it is for.
 func (l *linter) checkCutLists(u *usage) {
 	for _, list := range u.searchedLists() {
 		path := pathOf(list)
-		if slices.Equal(path, shardGroupsPath) {
+		if slices.Equal(path, shardGroupsPath) || slices.Equal(path, anyGroupsPath) {
 			l.warnings.addOnce(placeOf(list), "of more than 20 shards, %s lists only one of each kind, so a rule about their names, "+
-				"their number or their nodes misses some; read data.acm.pod.placement", formatRef(list))
+				"their number or their nodes misses some; read data.acm.pod.placement, or for names data.acm.pod.shard_names", formatRef(list))
+		}
+		if slices.Equal(path, allPeersPath) {
+			l.warnings.addOnce(placeOf(list), "%s is absent with ten peers or fewer; read data.acm.pod.peers", formatRef(list))
 		}
 		at := slices.IndexFunc(cutLists, func(c cutList) bool { return c.isAt(path) })
 		if at >= 0 {
-			l.warnings.addOnce(placeOf(list), "%s has at most 10 entries, so the rule misses the others; %s", formatRef(list), cutLists[at].instead)
+			l.warnings.addOnce(placeOf(list), "%s has at most 10 entries, so a rule that decides by it misses the others; %s", formatRef(list), cutLists[at].instead)
 		}
 	}
 	for _, r := range l.rules {

@@ -5,13 +5,15 @@ import "testing"
 func TestCutLists(t *testing.T) {
 	const (
 		kinds = "input.target.groups.shard lists only one of each kind"
-		peers = "input.target.peers.examples has at most 10 entries, so the rule misses the others; read data.acm.pod.peers"
+		peers = "input.target.peers.examples has at most 10 entries, so a rule that decides by it misses the others; read data.acm.pod.peers"
 		scan  = "the rule visits all shards"
 	)
 	requireWarningsByLine(t, "kafka", "{}", "", map[string]conditionCase{
 		"some shard":             {`some s in input.target.groups.shard; s.size == 1`, kinds},
 		"every shard":            {`every s in input.target.groups.shard { s.size > 1 }`, kinds},
 		"the number of shards":   {`count(input.target.groups.shard) > 30`, kinds},
+		"a computed grouping":    {`some k in ["zone", "shard"]; some g in input.target.groups[k]; g.name == "a"`, "lists only one of each kind"},
+		"all peers":              {`"db-0" in input.target.peers.all`, "absent with ten peers or fewer"},
 		"some peer":              {`some pod in input.target.peers.examples; pod == "db-0"`, peers},
 		"a search of the peers":  {`"db-0" in input.target.peers.examples`, peers},
 		"through a variable":     {`all := input.target.peers; "db-0" in all.examples`, peers},

@@ -22,6 +22,7 @@ func StateOf(r *acmv1.EvaluateRequest) *decision.State {
 		MaxUnavailable: int(r.GetApplicationMaxUnavailable()),
 		History:        historyOf(r.GetHistory()),
 		RunsActions:    r.GetRunsActions(),
+		Zones:          r.GetZones(),
 		OmittedPods:    r.GetOmitted().GetDigest(),
 	}
 	for _, b := range r.GetOmitted().GetBacklog() {

@@ -133,7 +133,7 @@ defer contains {"code": "shop.two_zones", "message": name} if {
 func wholeRackAtOnce(t *testing.T) contract.Policy {
 	t.Helper()
 	content := contentWith(t, "kafka", "")
-	content.Files["data.json"] = regexp.MustCompile(`"application": \{"max_unavailable": 1\}`).ReplaceAll(content.Files["data.json"], []byte(`"zone": {"max_groups": 1}`))
+	content.Files["data.json"] = regexp.MustCompile(`"application": \{"max_unavailable": 1, "at_once": true\}`).ReplaceAll(content.Files["data.json"], []byte(`"zone": {"max_groups": 1}`))
 	return loadContent(t, content, engine.DefaultCPULimit)
 }
 

@@ -30,6 +30,10 @@ type Step struct {
 	Obstacle v1alpha1.Reason
 	// StaysDown: the pod comes back only when its node does.
 	StaysDown bool
+	// Zone is the one with whose other pods this pod may go, under the set's atOnce.
+	Zone string
+	// IsUntried is true for an update of which the first pod goes alone, before a zone may.
+	IsUntried bool
 	// Update is what a deployment brings, without Pods; nil for other steps.
 	Update *v1alpha1.InspectionUpdate
 }
@@ -160,12 +164,13 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 			in.Operations = append(in.Operations, slices.DeleteFunc(reserved, func(op v1alpha1.Operation) bool { return !chosen(&op) })...)
 		}
 	}
-	decisions := operation.Make(in).LastDecisions
+	plan := operation.Make(in)
+	decisions := plan.LastDecisions
 	var steps []Step
 	for o := range in.Operations {
 		op := &in.Operations[o]
 		for _, i := range op.Spec.Instances {
-			step := Step{Set: op.Spec.Set, Pod: i.Pod, Index: i.Index, Type: op.Spec.Type}
+			step := Step{Set: op.Spec.Set, Pod: i.Pod, Index: i.Index, Type: op.Spec.Type, Zone: plan.Request.State.GetZones()[i.Pod]}
 			d := decisions[operation.Ref{Operation: op.Name, Pod: i.Pod}]
 			if code := d.Code(); code != "" && code != acmrequest.CodeNotAsked {
 				step.Obstacle = d.Reasons[0]
@@ -173,6 +178,7 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && maintenance.WaitsForNode(sets[op.Spec.Set], pods[i.Pod])
 			if op.Spec.Type == v1alpha1.Deployment {
 				step.Update = describeUpdate(sets[op.Spec.Set], in.Templates, i.RevisionFrom, op.Spec.Target.Revision)
+				step.IsUntried = step.Zone != "" && slices.Contains(plan.UntriedUpdates, op.Spec.Set)
 			}
 			steps = append(steps, step)
 		}

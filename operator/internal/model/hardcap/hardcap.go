@@ -3,6 +3,7 @@
 package hardcap
 
 import (
+	"cmp"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -10,21 +11,40 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/indexrange"
 	"assent.dev/assent/operator/internal/model/workload"
+	"assent.dev/assent/operator/internal/model/zones"
 )
 
-// MaxUnavailable returns how many pods of the set may be down at once. A percentage refers to the wanted indices that have been
-// available once, or to all wanted ones if none has. If it counted pods that do not exist yet, it could cover all pods that serve.
-// idlePods is the number of available pods in the blocks that wanted leaves out. For served see EverAvailable.
+// MaxUnavailable returns how many pods of the set may be down at once. The arguments are those of Size.
 func MaxUnavailable(set *v1alpha1.LiStatefulSet, wanted []int32, idlePods int, served func(index int32) bool) int32 {
-	if set.Spec.MaxUnavailable == nil {
+	if set.Spec.MaxUnavailable == nil && !zones.SettingOf(set).IsOn() {
 		return 1
 	}
-	pods := idlePods + len(EverAvailable(set, wanted, served))
-	if pods == 0 {
-		pods = len(wanted)
-	}
-	return Of(set.Spec.MaxUnavailable, pods)
+	return ForSize(set, Size(set, wanted, idlePods, served))
 }
+
+// Size returns the number of pods to which a share of the set refers: the wanted indices that have been available once, or all wanted
+// ones if none has. If it counted pods that do not exist yet, a share could cover all pods that serve.
+// idlePods is the number of available pods in the blocks that wanted leaves out. For served see EverAvailable.
+func Size(set *v1alpha1.LiStatefulSet, wanted []int32, idlePods int, served func(index int32) bool) int {
+	return cmp.Or(idlePods+len(EverAvailable(set, wanted, served)), len(wanted))
+}
+
+// ForSize returns the cap of a set with so many pods. Where a zone goes at once, the zone is the limit, and the cap only keeps
+// a lopsided one from taking most of the set.
+func ForSize(set *v1alpha1.LiStatefulSet, pods int) int32 {
+	setting := zones.SettingOf(set)
+	switch {
+	case set.Spec.MaxUnavailable != nil:
+		return Of(set.Spec.MaxUnavailable, pods)
+	case setting.BySet:
+		return int32(max(1, pods))
+	case setting.IsOn():
+		return halfOf(pods)
+	}
+	return 1
+}
+
+func halfOf(pods int) int32 { return int32(max(1, pods/2)) }
 
 // Of resolves a number, or a percentage of so many pods. The result is rounded up, and at least 1.
 func Of(maxUnavailable *intstr.IntOrString, pods int) int32 {
@@ -40,21 +60,30 @@ type Application struct {
 	// smallestExplicit is the smallest spec.applicationMaxUnavailable, or 0 if no set has one.
 	smallestExplicit int32
 	largestOwn       int32
+	pods             int
+	// byZone is true if a set lets a zone go at once.
+	byZone bool
 }
 
-// With returns the application with one more set. own is that set's own cap.
-func (a Application) With(set *v1alpha1.LiStatefulSet, own int32) Application {
+// With returns the application with one more set. pods is that set's Size.
+func (a Application) With(set *v1alpha1.LiStatefulSet, pods int) Application {
 	if m := set.Spec.ApplicationMaxUnavailable; m != nil && (a.smallestExplicit == 0 || *m < a.smallestExplicit) {
 		a.smallestExplicit = *m
 	}
-	a.largestOwn = max(a.largestOwn, own)
+	a.largestOwn = max(a.largestOwn, ForSize(set, pods))
+	a.pods += pods
+	a.byZone = a.byZone || zones.SettingOf(set).IsOn()
 	return a
 }
 
-// MaxUnavailable returns the smallest spec.applicationMaxUnavailable of the sets, or else the largest of their own caps.
+// MaxUnavailable returns the smallest spec.applicationMaxUnavailable of the sets. Without one it is half of all pods where a zone goes
+// at once, and otherwise the largest of the sets' own caps.
 func (a Application) MaxUnavailable() int32 {
 	if a.smallestExplicit > 0 {
 		return a.smallestExplicit
+	}
+	if a.byZone {
+		return halfOf(a.pods)
 	}
 	return max(1, a.largestOwn)
 }

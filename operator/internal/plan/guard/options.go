@@ -14,9 +14,16 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/zones"
 )
 
 const optionPrefix = "assent.dev/"
+
+// AnnotationAtOnce and AnnotationMaxUnavailable set those options on a workload.
+const (
+	AnnotationAtOnce         = optionPrefix + "atOnce"
+	AnnotationMaxUnavailable = optionPrefix + "maxUnavailable"
+)
 
 type spec = v1alpha1.LiStatefulSetSpec
 
@@ -46,6 +53,12 @@ var options = map[string]option{
 		want:  "a number of at least 1, or 1% to 100%",
 		get:   func(s *spec) string { return s.MaxUnavailable.String() },
 		set:   func(s *spec, v string) { s.MaxUnavailable = ptr.To(intstr.Parse(v)) },
+	},
+	"atOnce": {
+		valid: zones.Valid,
+		want:  zones.Values,
+		get:   func(s *spec) string { return string(s.AtOnce) },
+		set:   func(s *spec, v string) { s.AtOnce = v1alpha1.AtOnce(v) },
 	},
 	// Any text is taken, since ignoring a mistyped list would let a rebuild delete those PVCs. A rebuild checks the names.
 	"disruption.keepTemplates": {

@@ -164,6 +164,7 @@ func (w *Workload) readOptions(into *spec) (problems []string) {
 	o := w.resolved.options.DeepCopy()
 	into.MaxUnavailable = o.MaxUnavailable
 	into.ApplicationMaxUnavailable = o.ApplicationMaxUnavailable
+	into.AtOnce = o.AtOnce
 	into.ProgressDeadlineSeconds = o.ProgressDeadlineSeconds
 	into.Paused = o.Paused
 	into.Disruption = o.Disruption

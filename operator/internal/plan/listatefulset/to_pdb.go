@@ -16,6 +16,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/workload"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // pdbChanges are the writes to the set's PodDisruptionBudget, and the condition EvictionGuarded.
@@ -114,14 +115,32 @@ func pdbMode(set *v1alpha1.LiStatefulSet) v1alpha1.PDBMode {
 	return v1alpha1.PDBManaged
 }
 
-// minAvailable returns the PDB's minAvailable: all pods but one, because node autoscalers request no eviction where a PDB allows none.
+// minAvailable returns the PDB's minAvailable: all pods but those of maxUnavailable, because node autoscalers request no eviction where a PDB allows none.
 // It counts pods that are still to be removed, and the replacement in a swap; otherwise each would allow one more eviction.
 // For DenyAll it returns more pods than there can be.
 func minAvailable(in Input) int32 {
 	if pdbMode(in.Set) == v1alpha1.PDBDenyAll {
 		return math.MaxInt32
 	}
-	return max(Replicas(in.Set), in.StatefulPodCount(), 1) - 1
+	return max(0, max(Replicas(in.Set), in.StatefulPodCount())-maxUnavailable(in))
+}
+
+// maxUnavailable returns how many pods the PDB lets be down: one, and one more for each pod that is away with its zone. So an autoscaler
+// goes on to the zone's next node. At rest it cannot allow a zone, since a PDB knows none: without the operator it would let as many
+// pods of all zones go. For the same reason it allows no more than one where it is meant to decide while the operator is down.
+func maxUnavailable(in Input) int32 {
+	allowed := int32(1)
+	if ptr.Deref(in.Set.Spec.Eviction, v1alpha1.Eviction{}).Unanswered == v1alpha1.UnansweredPDB {
+		return allowed
+	}
+	for i := range in.StatefulPods {
+		s := &in.StatefulPods[i]
+		isAway := statefulpod.HasOpenGrant(s) || s.Spec.State == v1alpha1.Stopped
+		if isAway && s.Spec.Grant != nil && s.Spec.Grant.Zone != "" {
+			allowed++
+		}
+	}
+	return allowed
 }
 
 // newPDB returns the set's PDB with minAvailable. A maxUnavailable would need further writes: see Scale.
@@ -137,7 +156,7 @@ func newPDB(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 // adaptPDBForStandIn prepares a stand-in's PDB for a suspension or an uninstall. It leaves the PDB of any other set as it is.
 //   - The installation becomes the owner, if it is known. An operator for one namespace does not know it, so its PDBs outlive an uninstall.
 //   - The label lets people delete all such PDBs at once.
-//   - A StatefulSet's Managed PDB gets maxUnavailable 1, which follows the replicas without the operator. After a scale-in, an outdated
+//   - A StatefulSet's Managed PDB gets a maxUnavailable, which follows the replicas without the operator. After a scale-in, an outdated
 //     minAvailable would block every drain. While pods are still to leave, the PDB keeps minAvailable, because only that counts them.
 func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 	if workload.Of(in.Set).Creates() {
@@ -151,7 +170,7 @@ func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 	ofStatefulSet := facts.Selector != nil
 	if ofStatefulSet && pdbMode(in.Set) == v1alpha1.PDBManaged && in.StatefulPodCount() <= Replicas(in.Set) {
 		b.Spec.MinAvailable = nil
-		b.Spec.MaxUnavailable = new(intstr.FromInt32(1))
+		b.Spec.MaxUnavailable = new(intstr.FromInt32(maxUnavailable(in)))
 	}
 }
 

@@ -49,6 +49,9 @@ type caps struct {
 	application *hardCap
 	// nodeUnits maps each index that leaves a node with others, and counts as one with them, to the index that represents the group.
 	nodeUnits map[indexKey]indexKey
+	// zones is the result of findZones, and untriedUpdates that of setsWithUntriedUpdate.
+	zones          map[indexKey]string
+	untriedUpdates []string
 	// uncountedLoss is the latest time at which a pod may have gone down that waits for its scale-in. No cap counts such a pod,
 	// yet it may vote.
 	uncountedLoss time.Time
@@ -77,6 +80,9 @@ func (c *caps) hasRoomFor(i indexKey) (bool, string) {
 		return false, fmt.Sprintf("maxUnavailable reached for the application (%d of %d); waiting for a pod to become available",
 			len(c.application.unavailable), c.application.max)
 	}
+	if !c.fitsZone(c.unitOf(i)) {
+		return false, otherZoneIsDown
+	}
 	return true, ""
 }
 
@@ -92,6 +98,7 @@ func (c *caps) markUnavailable(i indexKey) {
 // countCaps returns the caps, with all indices that are unavailable or in flight now. It also fills snap.uncreated.
 func (snap *snapshot) countCaps() *caps {
 	c := &caps{sets: map[string]*hardCap{}, application: newHardCap(snap.applicationMaxUnavailable()), nodeUnits: snap.nodeUnits()}
+	c.zones = snap.findZones()
 	for _, n := range snap.setNames {
 		c.sets[n] = newHardCap(snap.maxUnavailable(n))
 		counted := snap.everAvailable(n, snap.wanted[n])
@@ -117,6 +124,7 @@ func (snap *snapshot) countCaps() *caps {
 			c.markUnavailable(i.indexKey())
 		}
 	}
+	snap.lowerForZones(c)
 	return c
 }
 
@@ -229,7 +237,7 @@ func (snap *snapshot) capsFull(p *Plan) bool {
 		if !costsAvailability(i.status.stage) || snap.isDown(i.statefulPod()) {
 			return false
 		}
-		if snap.caps.sets[unit.set].hasRoomFor(unit) && snap.caps.application.hasRoomFor(unit) {
+		if snap.caps.sets[unit.set].hasRoomFor(unit) && snap.caps.application.hasRoomFor(unit) && snap.caps.fitsZone(unit) {
 			return false
 		}
 	}

@@ -84,7 +84,10 @@ func (snap *snapshot) wholeNodeObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{} // the pod does not wait for its node: it is rebuilt on another, before the next member leaves
 	}
 	size := snap.podsWaitingForNode[nodeGroup{i.set.Name, node}]
-	limit := snap.maxUnavailable(i.set.Name)
+	limit := snap.caps.sets[i.set.Name].max
+	if snap.caps.goesAlone(i.indexKey()) {
+		limit = 1
+	}
 	if size <= limit {
 		return v1alpha1.Reason{}
 	}

@@ -26,7 +26,7 @@ const (
 // NeedsNodes reports whether the plan needs Input.Nodes.
 func NeedsNodes(in Input) bool {
 	podsLeave := slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return len(x.Spec.Maintenance) > 0 })
-	return podsLeave || mayUpdateOnLocalDisk(in) || mayWaitForLocalDisk(in) || anyActiveRebuild(in)
+	return podsLeave || mayUpdateOnLocalDisk(in) || mayWaitForLocalDisk(in) || anyActiveRebuild(in) || ZonesAreOnNodes(in)
 }
 
 // noOpenNodeObstacle blocks the move of a serving pod while all nodes are closed at once, as at the start of a cluster's upgrade. Whether an open

@@ -28,6 +28,7 @@ func Make(in Input) Plan {
 	snap.planPolicyCondition(&p)
 	snap.buildRequest(&p)
 	p.Full = snap.capsFull(&p)
+	p.UntriedUpdates = snap.caps.untriedUpdates
 	snap.planIdleBlocks(&p)
 	snap.planWake(&p)
 	return p

@@ -160,7 +160,7 @@ func fingerprintOf(q acmrequest.Question) uint64 {
 		fmt.Fprintln(h, x.DecisionId, x.OutcomeUnknown)
 	}
 	for _, x := range q.State.GetInstances() {
-		fmt.Fprintf(h, "%s %s %d %d %s %s %t\n", x.Operation, x.Pod, x.Stage, x.State, x.DecisionId, x.Key, x.CapExempt)
+		fmt.Fprintf(h, "%s %s %d %d %s %s %t %s\n", x.Operation, x.Pod, x.Stage, x.State, x.DecisionId, x.Key, x.CapExempt, q.State.GetZones()[x.Pod])
 		if called := countCalledNeeds(x); called > 0 {
 			fmt.Fprintln(h, called)
 		}

@@ -311,7 +311,8 @@ func (snap *snapshot) maxUnavailable(set string) int32 {
 func (snap *snapshot) applicationMaxUnavailable() int32 {
 	var a hardcap.Application
 	for _, n := range snap.setNames {
-		a = a.With(snap.sets[n], snap.maxUnavailable(n))
+		_, idle := snap.idleIndices(n)
+		a = a.With(snap.sets[n], hardcap.Size(snap.sets[n], snap.wanted[n], idle, snap.hasServedFunc(n)))
 	}
 	return a.MaxUnavailable()
 }

@@ -224,6 +224,7 @@ func (snap *snapshot) buildGrant(i *instance, tracked *approval.Tracked) Grant {
 	}
 	if costsAvailability(tracked.Stage) {
 		g.Repair = down
+		g.Zone = snap.caps.zones[i.indexKey()]
 		snap.caps.markUnavailable(snap.capIndexOf(i))
 	}
 	if pod := i.currentPod(); pod != nil && tracked.Stage != v1alpha1.StageAdd {

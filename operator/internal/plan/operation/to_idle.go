@@ -104,10 +104,10 @@ func BlocksToReload(asked SentRequest, decisions map[Ref]LastDecision) []string 
 }
 
 // planIdleBlocks plans which blocks the next reconcile may skip. An override may name any step, and any pod may have to show a
-// precondition. So no block is idle while either exists.
+// precondition. So no block is idle while either exists. Nor is one where a zone goes at once, since each block has pods of each zone.
 func (snap *snapshot) planIdleBlocks(p *Plan) {
 	overridden := slices.ContainsFunc(snap.setNames, func(set string) bool { return snap.overrideOf(set) != nil })
-	if snap.in.Size() <= snap.in.WholeUpTo || overridden || anyPreconditions(snap.in, p.LastDecisions) {
+	if snap.in.Size() <= snap.in.WholeUpTo || overridden || snap.caps.zones != nil || anyPreconditions(snap.in, p.LastDecisions) {
 		return
 	}
 	p.Idle = make(map[string]*Block, len(snap.in.Idle))

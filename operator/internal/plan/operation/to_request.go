@@ -147,6 +147,7 @@ func (snap *snapshot) buildRequest(p *Plan) {
 	q.Pods = snap.requestPods()
 	q.Images = snap.imagesByRevision()
 	q.Preparing = snap.preparingPods()
+	q.Zones = snap.zonesByPod()
 	q.RunsActions = snap.in.RunsActions
 	snap.addIdleSummaries(q)
 	snap.addOverrides(q)
@@ -168,7 +169,7 @@ func (snap *snapshot) requestSet(name string) *acmv1.PodSet {
 	idle, _ := snap.idleIndices(name)
 	set := &acmv1.PodSet{
 		Name: name, Wanted: wireRanges(wanted, idle...), EverAvailable: wireRanges(snap.everAvailable(name, known), idle...),
-		MaxUnavailable: snap.maxUnavailable(name) + snap.extraUnavailable(name), Revision: s.Status.UpdateRevision,
+		MaxUnavailable: snap.caps.sets[name].max + snap.extraUnavailable(name), Revision: s.Status.UpdateRevision,
 	}
 	// A status from before the last edit may be about other canaries.
 	if done := s.Status.CanariesDoneAt; done != nil && s.Status.ObservedGeneration == s.Generation {

@@ -299,6 +299,9 @@ func (d *drain) fitsAtOnce() bool {
 	down := demand{}
 	for c := range need {
 		down[c] = c.down
+		for _, other := range c.excludes {
+			down[other] = other.down
+		}
 	}
 	return !need.exceedsACap() && len(need.exceededCaps(down)) == 0
 }

@@ -51,6 +51,8 @@ type member struct {
 	set *set
 	// left is true from the grant of the Pod's removal on, as in Whereabouts.
 	left bool
+	// zoneCap is nil unless its application lets a zone go at once.
+	zoneCap *podCap
 }
 
 // podCap limits how many pods may be down: the hard cap of a set or an application, or a PDB.
@@ -59,6 +61,8 @@ type podCap struct {
 	// down counts the pods that have served at some time, and do not serve now. moving counts those of them that an approved step
 	// has taken down.
 	down, moving int32
+	// excludes are the caps that must be unused while this one is used: those of the application's other zones.
+	excludes []*podCap
 }
 
 type set struct {
@@ -90,6 +94,7 @@ func NewPool(in Input) *Pool {
 	sets := setsOf(in.Sets)
 	p.addMembers(in, sets)
 	setCapLimits(sets)
+	p.addZoneCaps()
 	return p
 }
 
@@ -164,11 +169,8 @@ func (m *member) countInCaps() {
 func setCapLimits(sets map[types.NamespacedName]*set) {
 	caps := map[*podCap]hardcap.Application{}
 	for _, s := range sets {
-		s.setCap.limit = 1
-		if s.Spec.MaxUnavailable != nil {
-			s.setCap.limit = hardcap.Of(s.Spec.MaxUnavailable, s.served)
-		}
-		caps[s.applicationCap] = caps[s.applicationCap].With(s.LiStatefulSet, s.setCap.limit)
+		s.setCap.limit = hardcap.ForSize(s.LiStatefulSet, s.served)
+		caps[s.applicationCap] = caps[s.applicationCap].With(s.LiStatefulSet, s.served)
 	}
 	for application, c := range caps {
 		application.limit = c.MaxUnavailable()
@@ -245,6 +247,9 @@ func demandOf(members []*member) demand {
 		for _, c := range m.bothCaps() {
 			d[c]++
 		}
+		if m.zoneCap != nil {
+			d[m.zoneCap]++
+		}
 	}
 	return d
 }
@@ -255,12 +260,17 @@ func (d demand) addAll(more demand) {
 	}
 }
 
-// exceededCaps returns the caps that have no room for d beside what is used.
+// exceededCaps returns the caps that have no room for d beside what is used, and those of other zones that are in use.
 // A demand above a cap's limit counts as that limit, so it fits if nothing else uses the cap.
 func (d demand) exceededCaps(used demand) (caps []*podCap) {
 	for c, n := range d {
 		if used[c]+min(n, c.limit) > c.limit {
 			caps = append(caps, c)
+		}
+		for _, other := range c.excludes {
+			if used[other] > 0 {
+				caps = append(caps, other)
+			}
 		}
 	}
 	return caps

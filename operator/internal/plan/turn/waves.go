@@ -266,7 +266,7 @@ func (p *Pool) Members() (members []Member) {
 	for _, n := range p.nodes {
 		for _, m := range n.members {
 			if m.pod != nil {
-				members = append(members, Member{Pod: m.pod, StatefulPod: m.StatefulPod, Set: m.set.LiStatefulSet, Cap: min(m.set.setCap.limit, m.set.applicationCap.limit)})
+				members = append(members, Member{Pod: m.pod, StatefulPod: m.StatefulPod, Set: m.set.LiStatefulSet, Cap: m.podsAtOnce()})
 			}
 		}
 	}
@@ -293,7 +293,7 @@ func (p *Pool) Loads(names []string) []Load {
 		for _, m := range n.members {
 			if _, known := at[m.set]; !known {
 				at[m.set] = len(loads)
-				loads = append(loads, Load{Namespace: m.Namespace, Set: m.set.Name, Cap: min(m.set.setCap.limit, m.set.applicationCap.limit)})
+				loads = append(loads, Load{Namespace: m.Namespace, Set: m.set.Name, Cap: m.podsAtOnce()})
 			}
 			load := &loads[at[m.set]]
 			load.Pods++

@@ -14,6 +14,8 @@ import (
 // GuardScanned carries out a scan's plan.
 func (e Editor) GuardScanned(ctx context.Context, a *scan.Application) (string, error) {
 	switch {
+	case a.Plan.Done && a.Plan.AtOnce != "":
+		return fmt.Sprintf("%s has policy %s already", a.Name, a.Plan.Policy), nil
 	case a.Plan.Done:
 		return fmt.Sprintf("%s has policy %s already. Nothing is changed", a.Name, a.Plan.Policy), nil
 	case a.Plan.Create == nil:

@@ -126,6 +126,7 @@ func SelectInsteadOfLabel(applications []scan.Application, policies guard.Polici
 			continue
 		}
 		a.Plan.Create = selectingPolicy(a, taken)
+		a.Plan.Create.Spec.AtOnce = a.Plan.AtOnce
 		a.Plan.Policy = a.Plan.Create.Name
 		a.Plan.Label = false
 	}

@@ -32,6 +32,8 @@ type FirstFacts struct {
 	// Unseen says why the ACM cannot see members, and what to write.
 	Unseen  []string
 	Leaders []string
+	// Zones says how the set's atOnce divides the pods, or is empty without that setting.
+	Zones string
 	// Steps are evictions, each judged alone. One with a turn would be approved.
 	Steps []Step
 	Lacks []string
@@ -45,6 +47,8 @@ type NewGuard struct {
 	AsksMembers bool
 	// ReadyPods is how many pods of a group the operator has to count. For a StatefulSet, its status has that number.
 	ReadyPods int32
+	// AtOnce is the option that was just written, or empty.
+	AtOnce v1alpha1.AtOnce
 }
 
 // FirstFacts waits until the ACM sees the members and has facts, or the timeout ends. It returns no error, since the guard is in place either
@@ -96,7 +100,8 @@ func (r *Reporter) readGuardedSets(ctx context.Context, b NewGuard) (sets []*sna
 	}
 	for _, s := range first.Application {
 		counted := b.podsAreCounted(s)
-		if slices.Contains(b.Sets, s.Name) && s.Spec.Policy == b.Policy && !s.StatusIsStale() && counted {
+		hasOption := b.AtOnce == "" || s.Spec.AtOnce == b.AtOnce
+		if slices.Contains(b.Sets, s.Name) && s.Spec.Policy == b.Policy && hasOption && !s.StatusIsStale() && counted {
 			sets = append(sets, s)
 		}
 	}
@@ -173,6 +178,7 @@ func (r *Reporter) previewEvictions(ctx, waiting context.Context, set *snapshot.
 		r.NoteMissing("which pods could be evicted: %v", err)
 		return
 	}
+	f.Zones = describeZones(in)
 	pods := slices.SortedFunc(slices.Values(in.StatefulPods), func(a, b v1alpha1.StatefulPod) int { return strings.Compare(a.Name, b.Name) })
 	if len(pods) > maxTurns {
 		r.NoteMissing("which pods could be evicted: only the first %d of %d pods were asked about", maxTurns, len(pods))

@@ -51,13 +51,15 @@ type Application struct {
 // Step is what would be done to one pod.
 type Step struct {
 	// Turn counts from 1. The pods of one turn may go together. It is absent for a pod that may not go, or was not asked about.
-	Turn    int                    `json:"turn,omitempty"`
-	Pod     string                 `json:"pod"`
-	Type    v1alpha1.OperationType `json:"type"`
-	Role    string                 `json:"role,omitempty"`
-	Node    string                 `json:"node,omitempty"`
-	Verdict string                 `json:"verdict,omitempty"`
-	Reasons []v1alpha1.Reason      `json:"reasons,omitempty"`
+	Turn int                    `json:"turn,omitempty"`
+	Pod  string                 `json:"pod"`
+	Type v1alpha1.OperationType `json:"type"`
+	Role string                 `json:"role,omitempty"`
+	Node string                 `json:"node,omitempty"`
+	// Zone is the one with whose other pods it may go, under the set's atOnce.
+	Zone    string            `json:"zone,omitempty"`
+	Verdict string            `json:"verdict,omitempty"`
+	Reasons []v1alpha1.Reason `json:"reasons,omitempty"`
 	// Needs are the actions that the policy requires of the application first.
 	Needs []string `json:"needs,omitempty"`
 	// Warnings come with an approval.
@@ -209,7 +211,13 @@ func (r *Reporter) readPlannerInput(ctx context.Context, set *snapshot.Set) (ope
 	for _, s := range set.Application {
 		in.Sets = append(in.Sets, *s.LiStatefulSet)
 	}
-	return in, nil
+	if !operation.ZonesAreOnNodes(in) {
+		return in, nil
+	}
+	nodes := &corev1.NodeList{}
+	err := r.List(ctx, "nodes", nodes)
+	in.Nodes = nodes.Items
+	return in, err
 }
 
 // Edit is a set before and after a simulated edit.

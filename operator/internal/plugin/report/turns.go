@@ -31,6 +31,7 @@ const (
 	noteAfter   = "comes after a pod that may not go"
 	noteNew     = "not asked: the ACM previews only pods that exist"
 	noteNoACM   = "not asked: no answer from the ACM"
+	noteFirst   = "the first pod of a new revision goes alone"
 	noteStayOut = "stays down until its node is back"
 )
 
@@ -41,6 +42,8 @@ type turnOrder struct {
 	preview *Preview
 	turn    int
 	steps   []Step
+	// hasUpdated is true once a deployment has a turn.
+	hasUpdated bool
 }
 
 // previewApplication previews the steps, and adds the application to the preview. The returned pointer is valid until the next application is
@@ -124,7 +127,7 @@ func (t *turnOrder) addSteps(ctx context.Context, left []dryrun.Step, oneByOne b
 		left = slices.DeleteFunc(left, t.addIfBlocked)
 	}
 	for len(left) > 0 && note == "" {
-		asked := left[:min(len(left), maxAsked)]
+		asked := stepsToAsk(left)
 		if oneByOne {
 			asked = left[:1]
 		}
@@ -147,6 +150,15 @@ func (t *turnOrder) addSteps(ctx context.Context, left []dryrun.Step, oneByOne b
 	}
 }
 
+// stepsToAsk returns at most maxAsked of the steps. Of more, it returns those of one zone, since a part of each would split the zones.
+func stepsToAsk(left []dryrun.Step) []dryrun.Step {
+	asked := left
+	if len(left) > maxAsked {
+		asked = slices.DeleteFunc(slices.Clone(left), func(s dryrun.Step) bool { return s.Zone != left[0].Zone })
+	}
+	return asked[:min(len(asked), maxAsked)]
+}
+
 // addIfBlocked adds the step as deferred if the operator would not send it to the ACM, and reports whether it did. A new pod that waits for a
 // lower index does not count, since that wait is short.
 func (t *turnOrder) addIfBlocked(s dryrun.Step) bool {
@@ -166,25 +178,35 @@ func (t *turnOrder) addTurn(ctx context.Context, asked []dryrun.Step, oneByOne b
 		t.preview.Unanswered = true
 		return nil, noteNoACM
 	}
-	staysDown := map[string]bool{}
+	byPod := map[string]dryrun.Step{}
 	placed = map[string]bool{}
 	isLastTurn := false
 	for _, s := range asked {
-		staysDown[s.Pod] = s.StaysDown
+		byPod[s.Pod] = s
 	}
 	for _, v := range verdicts {
-		if v.Verdict == acmrequest.Approve {
-			step := Step{Turn: t.turn + 1, Pod: v.Pod, Type: asked[0].Type, Verdict: string(v.Verdict), Warnings: v.Warnings}
-			if staysDown[v.Pod] {
-				step.Note = noteStayOut
-				isLastTurn = true // the others were evaluated with this pod down, and it stays down
-			}
-			t.steps = append(t.steps, step)
-			placed[v.Pod] = true
+		if v.Verdict != acmrequest.Approve {
+			continue
+		}
+		s := byPod[v.Pod]
+		step := Step{Turn: t.turn + 1, Pod: v.Pod, Type: asked[0].Type, Zone: s.Zone, Verdict: string(v.Verdict), Warnings: v.Warnings}
+		if s.StaysDown {
+			step.Note = noteStayOut
+			isLastTurn = true // the others were evaluated with this pod down, and it stays down
+		}
+		goesFirst := s.IsUntried && !t.hasUpdated
+		if goesFirst {
+			step.Note = noteFirst
+		}
+		t.steps = append(t.steps, step)
+		placed[v.Pod] = true
+		if goesFirst {
+			break
 		}
 	}
 	if len(placed) > 0 {
 		t.turn++
+		t.hasUpdated = t.hasUpdated || asked[0].Type == v1alpha1.Deployment
 		if !isLastTurn {
 			return placed, ""
 		}

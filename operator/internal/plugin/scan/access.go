@@ -59,6 +59,7 @@ func (g *group) addAccess(app *Application, own *v1alpha1.Policy) {
 	for _, m := range g.members {
 		a.noteOnDelete(m)
 	}
+	a.noteWhatStaysSerial()
 	app.Access = a.access
 }
 

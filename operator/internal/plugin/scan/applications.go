@@ -18,6 +18,8 @@ const (
 	labelInstance  = "app.kubernetes.io/instance"
 	labelName      = "app.kubernetes.io/name"
 	labelComponent = "app.kubernetes.io/component"
+	// labelRolloutGroup is on the StatefulSets that are the zones of one application, in the charts for Grafana's rollout-operator.
+	labelRolloutGroup = "rollout-group"
 	// dataless are the roles that keep no data.
 	dataless = "arbiter|witness|sentinels?|coordinating|ingest|client"
 )
@@ -64,6 +66,14 @@ func (m *member) isPodGroup() bool { return m.kind != "" }
 func (m *member) podSpec() *corev1.PodSpec { return &m.Spec.Template.Spec }
 
 func (m *member) replicaCount() int { return int(ptr.Deref(m.Spec.Replicas, 1)) }
+
+// rolloutGroup returns the StatefulSet's group, or "".
+func (m *member) rolloutGroup() string {
+	if m.isPodGroup() {
+		return ""
+	}
+	return m.Labels[labelRolloutGroup]
+}
 
 // nameWithoutRole returns the member's name without suffixes such as -primary or -replicas.
 func (m *member) nameWithoutRole() string { return roleSuffix.ReplaceAllString(m.Name, "") }
@@ -154,6 +164,8 @@ func (m *member) isOtherCluster(o *member) bool {
 	switch {
 	case m.kind != o.kind, m.isDedicatedController() != o.isDedicatedController():
 		return true
+	case m.rolloutGroup()+o.rolloutGroup() != "":
+		return m.rolloutGroup() != o.rolloutGroup() || m.system != o.system || bothSetAndDiffer(m.release, o.release)
 	case m.isPodGroup() && m.managed+o.managed != "":
 		return m.Spec.Template.Labels[v1alpha1.LabelApplication] != o.Spec.Template.Labels[v1alpha1.LabelApplication]
 	case m.system == nil && o.system == nil:
@@ -170,7 +182,7 @@ func (m *member) belongsTo(o *member) bool {
 	if m.isPodGroup() && m.managed != "" {
 		return true
 	}
-	if m.sentinels == o || o.sentinels == m {
+	if m.sentinels == o || o.sentinels == m || m.rolloutGroup() != "" {
 		return true
 	}
 	if m.cluster == "" || m.cluster != o.cluster {
@@ -223,6 +235,9 @@ func (g *group) applicationName(taken map[string]bool) string {
 		common = common[:same]
 	}
 	name := strings.Join(common, "-")
+	if len(g.members) > 1 && g.members[0].rolloutGroup() != "" {
+		name = strings.TrimSuffix(name, "-zone")
+	}
 	setHasName := slices.ContainsFunc(g.Sets, func(s appsv1.StatefulSet) bool {
 		return !g.hasMember(s.Name) && (s.Name == name || s.Labels[v1alpha1.LabelApplication] == name)
 	})

@@ -144,6 +144,9 @@ func ownerOrOperator(s *appsv1.StatefulSet) (owner, operator string) {
 		return "", ref.Kind + " " + ref.Name
 	case strings.HasSuffix(manager, "operator"):
 		return "", manager
+	// It rolls only the sets of a group that all have OnDelete (its README, "How updates work").
+	case s.Labels[labelRolloutGroup] != "" && s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType:
+		return "", "rollout-operator"
 	}
 	return "", ""
 }

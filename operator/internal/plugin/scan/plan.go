@@ -30,6 +30,9 @@ type Plan struct {
 	Instead string
 	// Group names the stand-in of pods that a Policy selects.
 	Group string
+	// AtOnce is the option that the user has asked for, or empty. Create has it already. Else it goes into the annotation of each set,
+	// or for a Group into the Policy.
+	AtOnce v1alpha1.AtOnce
 }
 
 // planGuard returns the plan that guards the group, given how far it is guarded now.

@@ -6,6 +6,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 )
 
 // Labels returns the labels that the plan puts on each set.
@@ -34,13 +35,18 @@ func (a *Application) Manifests() (documents []string, err error) {
 		}
 		documents = append(documents, string(text))
 	}
-	if !a.Plan.Label {
+	if !a.Plan.Label && !a.Plan.AnnotatesSets() {
 		return documents, nil
 	}
 	for _, name := range a.Names() {
-		text, err := yaml.Marshal(map[string]any{
-			"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"namespace": a.Namespace, "name": name, "labels": a.Plan.Labels()},
-		})
+		metadata := map[string]any{"namespace": a.Namespace, "name": name}
+		if a.Plan.Label {
+			metadata["labels"] = a.Plan.Labels()
+		}
+		if a.Plan.AnnotatesSets() {
+			metadata["annotations"] = map[string]any{guard.AnnotationAtOnce: a.Plan.AtOnce}
+		}
+		text, err := yaml.Marshal(map[string]any{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata})
 		if err != nil {
 			return nil, err
 		}

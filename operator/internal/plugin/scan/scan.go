@@ -116,6 +116,8 @@ type Request struct {
 	Application string
 	// Observe asks for a trial.
 	Observe bool
+	// AtOnce is the option to write; empty leaves it as it is.
+	AtOnce v1alpha1.AtOnce
 }
 
 // chooseGroups returns all groups, unless the request names a policy. Then it returns the named groups of pods, and the named StatefulSets: as
@@ -208,6 +210,7 @@ func (g *group) applicationWithPolicy(request Request) Application {
 	if request.Observe {
 		g.planTrial(&a.Plan)
 	}
+	g.planAtOnce(&a.Plan, request.AtOnce)
 	g.addAccess(&a, g.policyNamed(request.Policy))
 	return a
 }
@@ -229,6 +232,7 @@ func (g *group) scanApplication(request Request) Application {
 	if request.Observe {
 		g.planTrial(&a.Plan) // before the to-dos, whose commands name the plan's Policy
 	}
+	g.planAtOnce(&a.Plan, request.AtOnce)
 	g.addAccess(&a, now.own)
 	a.setRisks(g.drainRisks(now, a.Visibility))
 	return a

@@ -22,6 +22,8 @@ type System struct {
 	*connection.Hints
 	// hasQuorum is true if the bundle keeps a majority.
 	hasQuorum bool
+	// goesByZone is true if a set's atOnce lifts the bundle's budget.
+	goesByZone bool
 	// mayHoldPermanently is true if the bundle can hold two members permanently.
 	mayHoldPermanently bool
 	// plain is true for a primary with replicas: the bundle applies where the other bundles of its image do not.
@@ -59,6 +61,9 @@ func Shipped() (Systems, error) {
 		checks := data.Apps[s.Policy].Config.Checks
 		quorum := checks["quorum"]
 		s.hasQuorum = quorum != nil && quorum != false
+		budget, _ := checks["budget"].(map[string]any)
+		limits, _ := budget["application"].(map[string]any)
+		s.goesByZone = limits["at_once"] == true
 		restart, _ := checks["restart"].(map[string]any)
 		s.mayHoldPermanently = restart["final"] != nil
 		all = append(all, s)

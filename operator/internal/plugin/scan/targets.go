@@ -21,7 +21,7 @@ var (
 	// perPodLabel matches labels that follow a pod's role, state or place. All pods may have the same value today.
 	perPodLabel = regexp.MustCompile(`(?i)role|primary|master|leader|active|ready|stat(e|us)|index|ordinal|serial|node|zone|topology`)
 	// describingLabel matches labels that say what a workload is. They keep out the jobs and poolers that its owner may add later.
-	describingLabel = regexp.MustCompile(`^app\.kubernetes\.io/(name|instance|component)$|^app(lication)?$|/(podRole|data|(component-|pod-)?type)$`)
+	describingLabel = regexp.MustCompile(`^app\.kubernetes\.io/(name|instance|component)$|^app(lication)?$|^rollout-group$|/(podRole|data|(component-|pod-)?type)$`)
 )
 
 // findTargets returns a selector for the group's sets or pods and no others, with as few labels as identify the cluster. It returns nil if

@@ -188,6 +188,7 @@ func FirstFacts(f *report.FirstFacts, style Style) string {
 		p.writeLabeled(labelIfFirst(i, "Cannot see"), why)
 	}
 	p.writeLabeled("Leads", strings.Join(f.Leaders, ", "))
+	p.writeLabeled("Zones", f.Zones)
 	var free []string
 	for _, s := range f.Steps {
 		if s.Turn > 0 {
