@@ -95,8 +95,9 @@ func (r *Run) guardByZone(ctx context.Context, z Zoned) error {
 			return err
 		}
 	}
-	said, err := r.s.Plugin(ctx, "guard", z.Name, "--policy", policyOf(r.app), "--at-once", rackLabel)
-	r.rec.Say("$ kubectl assent guard %s --at-once %s\n%s", z.Name, rackLabel, indent(said))
+	command := fmt.Sprintf("kubectl assent guard %s --policy %s --at-once %s", z.Name, policyOf(r.app), rackLabel)
+	said, err := r.s.Shell(ctx, command)
+	r.rec.Say("$ %s\n%s", command, indent(said))
 	if want := fmt.Sprintf("%[1]d in rack-0, %[1]d in rack-1, %[1]d in rack-2", z.pods/racks); err == nil && !strings.Contains(said, want) {
 		return fmt.Errorf("guard does not say %q", want)
 	}

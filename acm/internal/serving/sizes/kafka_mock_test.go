@@ -38,7 +38,7 @@ func TestKafkaMockRepliesLikeARealBroker(t *testing.T) {
 			require.NoError(t, json.Unmarshal(all, &table))
 		}
 	}
-	require.Equal(t, mockVersions[kmsg.Metadata], table.Version)
+	require.Equal(t, kafkamock.Versions[kmsg.Metadata], table.Version)
 	// bytesOfFirstPartition leaves out the node IDs, which take four bytes each.
 	bytesOfFirstPartition := func(topic kmsg.MetadataResponseTopic) int {
 		response := kmsg.MetadataResponse{Version: table.Version, Topics: []kmsg.MetadataResponseTopic{{}}}
@@ -47,6 +47,6 @@ func TestKafkaMockRepliesLikeARealBroker(t *testing.T) {
 		response.Topics[0].Partitions = topic.Partitions[:1]
 		return len(response.AppendTo(nil)) - without - 4*(len(first.Replicas)+len(first.ISR))
 	}
-	mocked, _ := kafkaTopics(3, partitionsOfTopic)
+	mocked := kafkamock.New(kafkamock.Options{Hosts: make([]string, 3), Partitions: 10}).Topics()
 	require.Equal(t, bytesOfFirstPartition(table.Topics[0]), bytesOfFirstPartition(mocked[0]))
 }

@@ -162,7 +162,11 @@ func TestRealPatroniAnswersAsRecorded(t *testing.T) {
 
 	t.Log("somebody promotes a replica, and Patroni demotes it again")
 	run(2, "SELECT pg_promote(wait => false)")
-	c.Until("the wrong timeline", pods, func(f *facts.Facts) bool { return ct.CaughtUp(f) == 2 && len(ct.Raw(f, "detached").([]any)) == 1 })
+	c.Until("the wrong timeline", pods, func(f *facts.Facts) bool {
+		demoted, _ := ct.Raw(f, "members").(map[string]any)["db-2"].(map[string]any)
+		runsAsReplica := demoted["role"] == "replica" && demoted["state"] == "running"
+		return runsAsReplica && ct.CaughtUp(f) == 2 && len(ct.Raw(f, "detached").([]any)) == 1
+	})
 	recorder.Keep(t, "wrong_timeline")
 	send(2, http.MethodPost, "/reinitialize", map[string]any{"force": true})
 	c.Until("a new copy", pods, steady)
