@@ -48,11 +48,8 @@ defer contains r if {
 defer contains r if {
 	input.target.at_once
 	waits_for_others
-	updated := {name | some name, pod in data.facts.pods; is_updated(name, pod)}
-	first := min(updated)
-	every name in updated {
-		not is_current(name)
-	}
+	not awaited.lagging.count > 0
+	first := first_updated_and_behind
 	r := {"code": "caught_up.lagging", "subject": first, "message": sprintf("not caught up: %s, the first pod of the new revision", [first])}
 }
 
@@ -68,6 +65,8 @@ defer contains r if {
 defer contains r if {
 	input.target.at_once
 	waits_for_others
+	not awaited.lagging.count > 0
+	not first_updated_and_behind
 	first := min({name |
 		some name in input.target.at_once.behind
 		not name in input.target.at_once.pods
@@ -88,6 +87,16 @@ waits_for_others if {
 	not input.target.member.healthy == false
 	not lack_room
 	not leaves_bad_update
+}
+
+# METADATA
+# title: The first pod of the new revision, while no pod of it has caught up
+# description: Undefined if no other pod has that revision.
+first_updated_and_behind := min(updated) if {
+	updated := {name | some name, pod in data.facts.pods; is_updated(name, pod)}
+	every name in updated {
+		not is_current(name)
+	}
 }
 
 # METADATA

@@ -21,9 +21,9 @@ func TestZones(t *testing.T) {
 				fmt.Fprintf(t.Output(), "| %s | %s | %.0f s | %d pods and %d zones down at most | short: %v | %d written, %d lost |\n",
 					sample.Name, seen.Name, seen.Took.Seconds(), seen.MostDown, seen.MostZones, seen.Short, seen.Written, seen.Lost)
 			}
+			require.Greater(t, rollouts[0].MostDown, 1, "with a misplaced shard, the leader's place decides whether any two pods may go together")
 			for _, seen := range rollouts {
 				require.Positive(t, seen.Written, seen.Name)
-				require.Greater(t, seen.MostDown, 1, seen.Name)
 				if !seen.Guarded {
 					require.NotEmpty(t, seen.Short, "the twin shows that a short shard would be seen")
 					continue

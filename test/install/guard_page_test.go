@@ -17,8 +17,12 @@ import (
 var commandOrOutput = regexp.MustCompile("(?s)```(?:sh|text)\n(.*?)\n```")
 
 // guardPage returns the commands and outputs below a heading of docs/guard-a-database.md. The caller says how many blocks it uses.
-func (u *tenant) guardPage(heading string, count int) (blocks []string) {
-	text, err := os.ReadFile(filepath.Join(repository, "docs", "guard-a-database.md"))
+func (u *tenant) guardPage(heading string, count int) []string {
+	return u.blocksOfPage("guard-a-database.md", heading, count)
+}
+
+func (u *tenant) blocksOfPage(page, heading string, count int) (blocks []string) {
+	text, err := os.ReadFile(filepath.Join(repository, "docs", page))
 	require.NoError(u, err)
 	_, section, _ := strings.Cut(string(text), "## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
@@ -30,7 +34,9 @@ func (u *tenant) guardPage(heading string, count int) (blocks []string) {
 }
 
 // editorsShell has kubectl and the plugin, and acts as the user editor.
-func (u *tenant) editorsShell() *onCall {
+func (u *tenant) editorsShell() *onCall { return u.shellOf("editor") }
+
+func (u *tenant) shellOf(user string) *onCall {
 	kubectl, err := u.cp.Binary("kubectl")
 	require.NoError(u, err)
 	path := strings.Join([]string{filepath.Dir(binary(u.T, "operator/cmd/kubectl-assent")), filepath.Dir(kubectl), os.Getenv("PATH")}, ":")
@@ -38,7 +44,7 @@ func (u *tenant) editorsShell() *onCall {
 	config, err := clientcmd.LoadFromFile(u.cp.Kubeconfig())
 	require.NoError(u, err)
 	current := config.Contexts[config.CurrentContext]
-	current.Namespace, config.AuthInfos[current.AuthInfo].Impersonate = u.ns, "editor"
+	current.Namespace, config.AuthInfos[current.AuthInfo].Impersonate = u.ns, user
 	require.NoError(u, clientcmd.WriteToFile(*config, filepath.Join(editor.dir, "kubeconfig")))
 	return editor
 }

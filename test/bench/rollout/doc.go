@@ -22,6 +22,7 @@
 // # Method
 //
 // The jobs are create, roll and in-place (a twentieth at a time), and one-by-one (a set of a tenth of the size).
+// The job zones has its own peers: see package zones.
 // Time runs from the user's write until the last pod is Ready with the new image. On a busy machine, only its ratio to a peer's
 // time in the same round is meaningful. A fake node keeps a pod Ready while its image changes.
 //

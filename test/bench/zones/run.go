@@ -92,10 +92,13 @@ func measure(ctx context.Context, o testbed.Options, way string, pods int) (s sa
 	}
 	defer followed.Stop()
 	played := &brokers{clients: bed.Clients, kafka: kafkaOf(pods), fail: fail}
+	if err := played.watch(ctx); err != nil {
+		return s, err
+	}
 	product := testbed.Product{Bed: bed}
 	users := append(product.Users(), "system:serviceaccount:kube-system:statefulset-controller")
 	err = bed.Prepare(ctx, users, func(ctx context.Context) error {
-		if err := errors.Join(played.watch(ctx), bed.RunControllers(testbed.Peer, "statefulset-controller"), bed.Client.Create(ctx, statefulSetOf(set, way))); err != nil {
+		if err := errors.Join(bed.RunControllers(testbed.Peer, "statefulset-controller"), bed.Client.Create(ctx, statefulSetOf(set, way))); err != nil {
 			return err
 		}
 		if err := followed.Await(ctx, testbed.Image(1)); err != nil || way != atOnce {
@@ -123,7 +126,7 @@ func startGuard(ctx context.Context, product testbed.Product, set testbed.Set) e
 	if err := product.Start(ctx); err != nil {
 		return err
 	}
-	return product.AwaitGuarded(ctx, set)
+	return product.AwaitGuarded(ctx, set, v1alpha1.ConditionDrainable) // a new guard first watches the leader for some seconds
 }
 
 func kafkaOf(pods int) *kafkamock.Cluster {

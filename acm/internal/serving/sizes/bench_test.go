@@ -69,13 +69,6 @@ func measureApprovals(t *testing.T, work, bundle string, pods map[string]*facts.
 	printRow(work, fmt.Sprintf("approved within %d MiB", shippedMemory), measured, peak <= shippedMemory)
 }
 
-// givenFacts are facts that the test applies itself.
-type givenFacts struct{ *facts.Store }
-
-func (givenFacts) Configure(contract.Manifest) {}
-func (givenFacts) Refresh()                    {}
-func (givenFacts) KeepFresh(time.Time)         {}
-
 func cpuSeconds(t *testing.T) float64 {
 	t.Helper()
 	var used syscall.Rusage

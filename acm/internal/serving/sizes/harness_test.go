@@ -56,11 +56,16 @@ func loadPolicy(t *testing.T, name, rules string, cpuLimit time.Duration) contra
 
 func loadContent(t *testing.T, content *bundle.Content, cpuLimit time.Duration) contract.Policy {
 	t.Helper()
+	return load(t, content, cpuLimit).Policy
+}
+
+func load(t *testing.T, content *bundle.Content, cpuLimit time.Duration) *bundle.Loaded {
+	t.Helper()
 	library, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
 	loaded, _, err := engine.Gate(library, cpuLimit).Load(t.Context(), content)
 	require.NoError(t, err)
-	return loaded.Policy
+	return loaded
 }
 
 // recipe returns the Policy that a page of the manual writes to the file.
@@ -156,6 +161,13 @@ type onlyPolicy struct{ policy contract.Policy }
 
 func (o onlyPolicy) Policy(string) (contract.Policy, *decision.SystemError) { return o.policy, nil }
 
+// givenFacts are facts that the test applies itself.
+type givenFacts struct{ *facts.Store }
+
+func (givenFacts) Configure(contract.Manifest) {}
+func (givenFacts) Refresh()                    {}
+func (givenFacts) KeepFresh(time.Time)         {}
+
 type noLog struct{}
 
 func (noLog) Decided(contract.Entry) {}
@@ -181,10 +193,28 @@ func newWorld(pods int, shards map[string]*facts.Shard) *world {
 	return &world{now: now, pods: healthyPods(pods, now), shards: shards}
 }
 
+// stopBroker makes a pod unready, and takes its copies out of sync.
+func (w *world) stopBroker(index int) {
+	name := podName(index)
+	w.pods[name].Ready = false
+	w.pods[name].Available = false
+	for _, shard := range w.shards {
+		shard.InSync = slices.DeleteFunc(shard.InSync, func(pod string) bool { return pod == name })
+		if shard.Leader == name {
+			shard.Leader = shard.InSync[0]
+		}
+	}
+}
+
 // changes returns the world as one collection of the collector.
 func (w *world) changes(collector string) facts.Changes {
 	at := decision.Unix(w.now)
-	found := &facts.Facts{Replace: true, Members: healthyMembers(len(w.pods)), Shards: w.shards, Election: &facts.Election{Leader: podName(0), Since: 1}}
+	members := healthyMembers(len(w.pods))
+	for name, pod := range w.pods {
+		members[name].Healthy = new(pod.Ready)
+		members[name].CaughtUp = new(pod.Ready)
+	}
+	found := &facts.Facts{Replace: true, Members: members, Shards: w.shards, Election: &facts.Election{Leader: podName(0), Since: 1}}
 	return facts.Changes{At: at, Pods: w.pods, Reports: []facts.Report{
 		{Collector: facts.Kubernetes, OK: true, AsOf: at}, {Collector: collector, OK: true, AsOf: at, Facts: found},
 	}}

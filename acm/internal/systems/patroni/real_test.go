@@ -73,16 +73,28 @@ func (c realMembers) start(indices ...int) {
 	}
 }
 
-func (c realMembers) kill(i int) {
-	file := filepath.Join(c.dir, c.Pod(i), "data", "postmaster.pid")
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return
+func (c realMembers) pidFile(i int) string {
+	return filepath.Join(c.dir, c.Pod(i), "data", "postmaster.pid")
+}
+
+// postmaster returns the ID of the member's PostgreSQL process, or 0 if none runs.
+func (c realMembers) postmaster(i int) int {
+	text, err := os.ReadFile(c.pidFile(i))
+	if err != nil || len(text) == 0 {
+		return 0
 	}
 	pid, err := strconv.Atoi(strings.SplitN(string(text), "\n", 2)[0])
 	require.NoError(c.T, err)
+	return pid
+}
+
+func (c realMembers) kill(i int) {
+	pid := c.postmaster(i)
+	if pid == 0 {
+		return
+	}
 	c.Signal(i, syscall.SIGKILL)
-	require.NoError(c.T, errors.Join(syscall.Kill(pid, syscall.SIGKILL), os.Remove(file)))
+	require.NoError(c.T, errors.Join(syscall.Kill(pid, syscall.SIGKILL), os.Remove(c.pidFile(i))))
 	c.Kill(i)
 }
 
@@ -161,11 +173,13 @@ func TestRealPatroniAnswersAsRecorded(t *testing.T) {
 	c.Until("its end", pods, func(f *facts.Facts) bool { return steady(f) && ct.Raw(f, "paused") == false })
 
 	t.Log("somebody promotes a replica, and Patroni demotes it again")
+	promoted := c.postmaster(2)
 	run(2, "SELECT pg_promote(wait => false)")
 	c.Until("the wrong timeline", pods, func(f *facts.Facts) bool {
 		demoted, _ := ct.Raw(f, "members").(map[string]any)["db-2"].(map[string]any)
 		runsAsReplica := demoted["role"] == "replica" && demoted["state"] == "running"
-		return runsAsReplica && ct.CaughtUp(f) == 2 && len(ct.Raw(f, "detached").([]any)) == 1
+		hasRestarted := c.postmaster(2) != promoted // it looks the same for a moment before the promotion
+		return hasRestarted && runsAsReplica && ct.CaughtUp(f) == 2 && len(ct.Raw(f, "detached").([]any)) == 1
 	})
 	recorder.Keep(t, "wrong_timeline")
 	send(2, http.MethodPost, "/reinitialize", map[string]any{"force": true})

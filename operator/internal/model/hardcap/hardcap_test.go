@@ -43,3 +43,25 @@ func TestAPercentageRefersToTheWantedPodsThatHaveServed(t *testing.T) {
 	half := &v1alpha1.LiStatefulSet{Spec: v1alpha1.LiStatefulSetSpec{MaxUnavailable: ptr.To(intstr.Parse("50%"))}}
 	require.EqualValues(t, 4, MaxUnavailable(half, []int32{6, 7, 8}, 6, func(i int32) bool { return i < 8 }), "pods at rest have served")
 }
+
+func TestCapsFollowFromAtOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		spec                 v1alpha1.LiStatefulSetSpec
+		sets                 int
+		ofSet, ofApplication int32
+	}{
+		"the default":           {v1alpha1.LiStatefulSetSpec{}, 1, 1, 1},
+		"zones of nodes":        {v1alpha1.LiStatefulSetSpec{AtOnce: "Zone"}, 1, 10, 10},
+		"a set for each zone":   {v1alpha1.LiStatefulSetSpec{AtOnce: "Set"}, 3, 20, 30},
+		"the set's own cap":     {v1alpha1.LiStatefulSetSpec{AtOnce: "Zone", MaxUnavailable: new(intstr.FromInt(2))}, 1, 2, 10},
+		"the application's cap": {v1alpha1.LiStatefulSetSpec{AtOnce: "Set", ApplicationMaxUnavailable: new(int32(4))}, 3, 20, 4},
+	} {
+		set := &v1alpha1.LiStatefulSet{Spec: c.spec}
+		var application Application
+		for range c.sets {
+			application = application.With(set, 20)
+		}
+		require.Equal(t, c.ofSet, ForSize(set, 20), name)
+		require.Equal(t, c.ofApplication, application.MaxUnavailable(), name)
+	}
+}

@@ -49,7 +49,7 @@ func SettingOf(set *v1alpha1.LiStatefulSet) Setting { return Parse(set.Spec.AtOn
 func Of(set *v1alpha1.LiStatefulSet, node *corev1.Node) string {
 	setting := SettingOf(set)
 	switch {
-	case returnsOneByOne(set):
+	case ReturnsOneByOne(set):
 		return ""
 	case setting.BySet:
 		return set.Name
@@ -59,9 +59,9 @@ func Of(set *v1alpha1.LiStatefulSet, node *corev1.Node) string {
 	return ""
 }
 
-// returnsOneByOne reports whether Kubernetes recreates the set's pods in order, each once those before it are Ready (processReplica).
+// ReturnsOneByOne reports whether Kubernetes recreates the set's pods in order, each once those before it are Ready (processReplica).
 // A zone that stopped at once would then stay down for as many starts as it has pods.
-func returnsOneByOne(set *v1alpha1.LiStatefulSet) bool {
+func ReturnsOneByOne(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement
 }
 

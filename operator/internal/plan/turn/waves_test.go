@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
@@ -16,7 +17,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// poolOf has the nodes a1 to a4 in zone a, and b1 to b4. A set is written "local 2 a1 b1": its volumes, its cap, and its pods' nodes.
+// poolOf has the nodes a1 to a4 in zone a, and b1 to b4. A set is written "local 2 a1 b1": its volumes, its cap or its atOnce, and its pods' nodes.
 func poolOf(sets ...string) *Pool {
 	var in Input
 	for _, name := range strings.Fields("b4 b3 b2 b1 a4 a3 a2 a1") {
@@ -28,6 +29,9 @@ func poolOf(sets ...string) *Pool {
 	for n, text := range sets {
 		words, name := strings.Fields(text), fmt.Sprint("db", n)
 		set := v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name)}, Spec: v1alpha1.LiStatefulSetSpec{MaxUnavailable: new(intstr.Parse(words[1]))}}
+		if unicode.IsLetter(rune(words[1][0])) {
+			set.Spec = v1alpha1.LiStatefulSetSpec{AtOnce: v1alpha1.AtOnce(words[1])}
+		}
 		in.Sets = append(in.Sets, set)
 		for i, node := range words[2:] {
 			meta := metav1.ObjectMeta{Name: fmt.Sprint(name, "-", i), UID: types.UID(name), OwnerReferences: []metav1.OwnerReference{{UID: set.UID, Controller: new(true)}}}

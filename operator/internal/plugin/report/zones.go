@@ -39,6 +39,8 @@ func describeMissingZones(in operation.Input) string {
 	for i := range in.Sets {
 		label := zones.SettingOf(&in.Sets[i]).NodeLabel
 		switch {
+		case zones.ReturnsOneByOne(&in.Sets[i]):
+			return "not used while " + in.Sets[i].Name + " has the podManagementPolicy OrderedReady"
 		case label != "" && len(in.Nodes) == 0:
 			return "unknown, since the nodes cannot be listed"
 		case label != "":

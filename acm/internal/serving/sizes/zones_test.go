@@ -1,0 +1,109 @@
+package sizes
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"assent.dev/assent/acm/internal/model/decision"
+	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/bundle"
+)
+
+// zoneRoll is a Kafka of 60 brokers in three racks, all of which wait for a restart. The last rack has no leader of the controllers.
+type zoneRoll struct {
+	*world
+	// checks and overrides are those of the team's Policy.
+	checks, overrides string
+	withoutSetting    bool
+}
+
+const brokersOfRoll = 60
+
+func newZoneRoll() *zoneRoll {
+	return &zoneRoll{world: newWorld(brokersOfRoll, spreadShards(2000, brokersOfRoll))}
+}
+
+// approved returns the pods that one request gets an approval for.
+func (z *zoneRoll) approved(t *testing.T) (pods []string) {
+	t.Helper()
+	request := requestOf(brokersOfRoll)
+	request.Zones = map[string]string{}
+	for i := brokersOfRoll - 1; i >= 0; i-- {
+		if z.pods[podName(i)].Available {
+			request.Instances = append(request.Instances, restart(i))
+		}
+		if !z.withoutSetting {
+			request.Zones[podName(i)] = zoneOf(i)
+		}
+	}
+	content, err := load(t, contentWith(t, "kafka", ""), generousCPULimit).
+		Extended(bundle.Extension{Name: "orders", Checks: []byte(z.checks), Overrides: []byte(z.overrides)})
+	require.NoError(t, err)
+	clk := clocktesting.NewFakePassiveClock(z.now)
+	source := givenFacts{facts.NewStore(nil)}
+	ev := newEvaluator(loadContent(t, content, generousCPULimit), source, clk)
+	ev.Evaluate(t.Context(), request) // an approval needs facts that are newer than the first request
+	z.now = z.now.Add(time.Second)
+	clk.SetTime(z.now)
+	source.Apply(z.changes("kafka"))
+	for _, d := range ev.Evaluate(t.Context(), request).Decisions {
+		if d.Verdict == decision.Approve {
+			pods = append(pods, d.Step.Pod)
+		}
+	}
+	return pods
+}
+
+// lastRackWithout returns the brokers of the rack that goes first, in the order of the request.
+func lastRackWithout(left int) (pods []string) {
+	for i := brokersOfRoll - 1; i >= 0; i -= 3 {
+		if i != left {
+			pods = append(pods, podName(i))
+		}
+	}
+	return pods
+}
+
+func TestOneSettingApprovesARack(t *testing.T) {
+	z := newZoneRoll()
+	require.Equal(t, lastRackWithout(-1), z.approved(t))
+
+	z.withoutSetting = true
+	require.Len(t, z.approved(t), 1)
+}
+
+func TestRestOfRackGoesWhileOneBrokerIsDown(t *testing.T) {
+	z := newZoneRoll()
+	z.stopBroker(5)
+	require.Equal(t, lastRackWithout(5), z.approved(t))
+}
+
+func TestTopicWithOneReplicaLeavesTheRollAsItIs(t *testing.T) {
+	z := newZoneRoll()
+	z.shards["scratch-0"] = healthyShard(8)
+	require.Equal(t, lastRackWithout(-1), z.approved(t))
+}
+
+func TestBrokersOfOneRackTakeTurnsIfTheyShareAPartition(t *testing.T) {
+	z := newZoneRoll()
+	z.shards["misplaced-0"] = healthyShard(1, 5, 8)
+	require.Equal(t, lastRackWithout(5), z.approved(t))
+}
+
+func TestTeamsBudgetHoldsWithinARack(t *testing.T) {
+	const budget = `{"budget": {"application": {"max_unavailable": 2}}}`
+	z := newZoneRoll()
+	z.checks = budget
+	require.Len(t, z.approved(t), 2)
+
+	z.checks = ""
+	z.overrides = `[{"match": {"type": "deployment"}, "checks": ` + budget + `}]`
+	require.Len(t, z.approved(t), 2)
+
+	z.overrides = ""
+	z.checks = `{"budget": {"application": {"max_unavailable": 2, "at_once": true}}}`
+	require.Len(t, z.approved(t), brokersOfRoll/3)
+}

@@ -1,0 +1,80 @@
+package scan
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+// zoneSets returns a StatefulSet for each of three zones, as the charts of Mimir and Loki render them.
+func zoneSets(group string, replicas int32, strategy appsv1.StatefulSetUpdateStrategyType) (sets objects) {
+	for _, zone := range []string{"a", "b", "c"} {
+		s := sized(replicas, set(group+"-zone-"+zone, "image: grafana/mimir", "labels: {rollout-group: "+group+"}"))
+		s.Spec.UpdateStrategy.Type = strategy
+		sets = append(sets, s)
+	}
+	return sets
+}
+
+func TestRolloutGroupThatRolloutOperatorRolls(t *testing.T) {
+	sets := append(zoneSets("ingester", 3, appsv1.OnDeleteStatefulSetStrategyType), zoneSets("store", 3, appsv1.OnDeleteStatefulSetStrategyType)...)
+	applications := scanned(t, Request{}, sets...)
+	require.Len(t, applications, 2)
+	a := applications[0]
+	require.Equal(t, []string{"ingester-zone-a", "ingester-zone-b", "ingester-zone-c"}, a.Names())
+	require.True(t, a.Plan.Create.Spec.Holds.Has(v1alpha1.HeldDrains))
+	require.False(t, a.Plan.Create.Spec.Holds.Has(v1alpha1.HeldRollouts))
+	require.NotContains(t, a.Command+a.Plan.Problem+a.Plan.Instead+toDosOf(a), "RollingUpdate")
+}
+
+func TestRolloutGroupWithOnePodInEachSet(t *testing.T) {
+	applications := scanned(t, Request{}, zoneSets("ingester", 1, appsv1.RollingUpdateStatefulSetStrategyType)...)
+	require.Len(t, applications, 1)
+	a := applications[0]
+	require.Equal(t, "ingester", a.Plan.Application)
+	require.Len(t, a.Names(), 3)
+	require.Contains(t, a.Command, "kubectl assent guard ingester-zone-a")
+}
+
+func toDosOf(a Application) string {
+	var texts []string
+	for _, toDo := range a.Access.ToDo {
+		texts = append(texts, toDo.Text)
+	}
+	return strings.Join(texts, "\n")
+}
+
+func parallelKafka(metadata ...string) *appsv1.StatefulSet {
+	s := sized(9, set("db", "image: apache/kafka", metadata...))
+	s.Spec.PodManagementPolicy = appsv1.ParallelPodManagement
+	return s
+}
+
+func TestGuardNamesWhatStaysSerial(t *testing.T) {
+	ownBudget := parsed[v1alpha1.Policy]("{metadata: {name: own}, spec: {extends: kafka, checks: {budget: {application: {max_unavailable: 2}}}}}")
+	for want, all := range map[string]objects{
+		"db has the podManagementPolicy OrderedReady":            {set("db", "image: apache/kafka")},
+		"PodDisruptionBudget chart lets only 1 of 9 pods":        {parallelKafka(), budget("chart", "db", "maxUnavailable: 1")},
+		`db has the annotation maxUnavailable "2"`:               {parallelKafka(`annotations: {assent.dev/maxUnavailable: "2"}`)},
+		"Policy own has a maxUnavailable or a budget of its own": {parallelKafka("labels: {assent.dev/policy: own}"), ownBudget},
+		"policy etcd still lets one pod go at a time":            {set("db", "image: etcd")},
+	} {
+		require.Contains(t, toDosOf(scanned(t, Request{AtOnce: "Zone"}, all...)[0]), want)
+		require.NotContains(t, toDosOf(scanned(t, Request{}, all...)[0]), want, "without the setting")
+	}
+	free := scanned(t, Request{AtOnce: "Zone"}, parallelKafka(), budget("chart", "db", "maxUnavailable: 3"))[0]
+	require.NotContains(t, toDosOf(free), "zone")
+}
+
+func TestGuardWritesAtOnceWhereTheOtherOptionsAre(t *testing.T) {
+	labeled := scanned(t, Request{AtOnce: "Zone"}, parallelKafka())[0]
+	require.Contains(t, printed(t, labeled), "assent.dev/atOnce: Zone")
+
+	withPolicy := scanned(t, Request{AtOnce: "Set"}, zoneSets("ingester", 3, appsv1.OnDeleteStatefulSetStrategyType)...)[0]
+	require.Equal(t, v1alpha1.AtOnceSet, withPolicy.Plan.Create.Spec.AtOnce)
+	require.NotContains(t, printed(t, withPolicy), "assent.dev/atOnce")
+}

@@ -1,0 +1,63 @@
+//go:build integration
+
+package install_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+)
+
+// ninePodsInThreeZones starts an OrderedReady StatefulSet. Local volumes tie the pod with index i to node i % 3, which is a zone.
+func (u *tenant) ninePodsInThreeZones() {
+	for node, zone := range []string{"a", "b", "c"} {
+		u.kubectl(fmt.Sprintf("label --overwrite node %s-%d topology.kubernetes.io/zone=%s", u.ns, node, zone))
+	}
+	var volumes []string
+	for i := range 9 {
+		volumes = append(volumes, fmt.Sprintf(`apiVersion: v1
+kind: PersistentVolume
+metadata: {name: TENANT-%[1]d}
+spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, capacity: {storage: 1Gi}, local: {path: /TENANT/%[1]d}, claimRef: {namespace: TENANT, name: data-db-%[1]d},
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [TENANT-%[2]d]}]}]}}}`, i, i%3))
+	}
+	u.apply(strings.Join(volumes, "\n---\n"))
+	mayShareNodes := regexp.MustCompile(`(?m)^ +affinity: .*\n`).ReplaceAllString(workload("StatefulSet", "db", dataClaimTemplate), "")
+	u.apply(strings.Replace(mayShareNodes, "replicas: 3", "replicas: 9", 1))
+	u.awaits(`(?m)(^pod db-\d v1 ready\n){9}`)
+}
+
+func linesOfOutput(block string) []string {
+	return strings.Split(regexp.QuoteMeta(strings.ReplaceAll(block, "...\n", "")), "\n")
+}
+
+// followsZonesPage runs the commands of docs/zones.md, and then a rollout and a drain.
+func followsZonesPage(u *tenant) {
+	u.ninePodsInThreeZones()
+	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
+	u.kubectl("create clusterrole " + u.ns + " --verb=list --resource=nodes")
+	u.kubectl(fmt.Sprintf("create clusterrolebinding %[1]s --clusterrole=%[1]s --user=%[1]s", u.ns))
+	shell := u.shellOf(u.ns)
+	turnOn := u.blocksOfPage("zones.md", "Turn it on", 2)
+	shell.does(turnOn[0], done, "db has the podManagementPolicy OrderedReady")
+
+	before := u.pods()
+	shell.does(u.blocksOfPage("zones.md", "Change to Parallel", 1)[0], done)
+	u.awaits("set db 9 Stable")
+	shell.says(turnOn[0], done, linesOfOutput(turnOn[1])...)
+	u.requireReplaced(before)
+
+	shell.does("kubectl set image statefulset db main=v2 --dry-run=client -o yaml > db.yaml", done)
+	preview := u.blocksOfPage("zones.md", "See the rounds", 2)
+	shell.says(preview[0], done, linesOfOutput(preview[1])...)
+	u.kubectl("set image statefulset db main=v2")
+	u.awaits(`(?m)(^pod db-\d v2 ready\n){9}`, "set db 9 Stable")
+
+	// The pods of a drained node stay down, since their volumes are on it.
+	u.drains(u.ns + "-0")()
+	u.awaits("set db 6 ")
+	require.ErrorContains(u, u.evict("db-1"), "waiting")
+	u.awaits("disruption db-1 Waiting.* cap.full")
+}
