@@ -126,7 +126,7 @@ func startGuard(ctx context.Context, product testbed.Product, set testbed.Set) e
 	if err := product.Start(ctx); err != nil {
 		return err
 	}
-	return product.AwaitGuarded(ctx, set, v1alpha1.ConditionDrainable) // a new guard first watches the leader for some seconds
+	return product.AwaitGuarded(ctx, set)
 }
 
 func kafkaOf(pods int) *kafkamock.Cluster {

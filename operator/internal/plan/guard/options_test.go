@@ -15,6 +15,7 @@ func TestOptions(t *testing.T) {
 			"assent.dev/progressDeadlineSeconds": "60", "assent.dev/paused": "All", "assent.dev/disruption.nodeGroup": "Together",
 			"assent.dev/disruption.return": "SameNode", "assent.dev/eviction.pdb": "DenyAll", "assent.dev/eviction.unanswered": "PDB",
 			"assent.dev/disruption.lostDisk": "Rebuild", "assent.dev/disruption.retainSeconds": "3600", "assent.dev/disruption.keepTemplates": "backups,logs",
+			"assent.dev/atOnce": "Zone",
 		}
 		require.Len(t, all, len(options))
 		manual, err := os.ReadFile("../../../../docs/guard-a-database.md")
