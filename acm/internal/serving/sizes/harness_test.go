@@ -56,10 +56,10 @@ func loadPolicy(t *testing.T, name, rules string, cpuLimit time.Duration) contra
 
 func loadContent(t *testing.T, content *bundle.Content, cpuLimit time.Duration) contract.Policy {
 	t.Helper()
-	return load(t, content, cpuLimit).Policy
+	return loadBundle(t, content, cpuLimit).Policy
 }
 
-func load(t *testing.T, content *bundle.Content, cpuLimit time.Duration) *bundle.Loaded {
+func loadBundle(t *testing.T, content *bundle.Content, cpuLimit time.Duration) *bundle.Loaded {
 	t.Helper()
 	library, err := bundle.BuiltInLibrary()
 	require.NoError(t, err)
