@@ -49,6 +49,13 @@ POLICY_TREES := policies $(sort $(dir $(wildcard bundles/*/.manifest)))
 
 say = @printf '\n== %s\n' '$(1)'
 
+# The demo and the tests use Linux's namespaces, and do not compile elsewhere.
+ifneq ($(filter demo tour test test-% verify simulate bench,$(MAKECMDGOALS)),)
+ifneq ($(shell uname -s),Linux)
+$(error make $(MAKECMDGOALS) needs Linux, so run it in a Linux VM; make build and make images work here too)
+endif
+endif
+
 # $(call suites,TARGET) lists the values of SUITE that a target takes.
 suites = $(shell sed -n 's/^$(1)\.\([a-z-]*\):.*/\1/p' $(MAKEFILE_LIST) | awk '!seen[$$0]++')
 # $(call check_suite,TARGET,NAME) stops make if the target has no such suite.
@@ -110,6 +117,7 @@ images: ## Pack both binaries as container images, without a container engine (R
 	@rm -rf bin/linux-*
 	@$(call build_for,linux,bin,$(or $(ARCHITECTURES),$$(go env GOARCH)),$(GIVEN_VERSION),./operator ./acm)
 	@$(PACK) --dir='$(CURDIR)/bin' --version='$(GIVEN_VERSION)' operator acm
+	@echo '$(if $(PUSH),To install them,Load them onto the nodes. To install them): kubectl apply --server-side -k bin/install'
 
 .PHONY: packages
 packages: ## Write install.yaml, the Helm chart and the OLM bundle into bin/packages, from config/ (VERSION=1.2.3 REPOSITORY=registry.example.com/assent)

@@ -6,11 +6,18 @@ import (
 
 	"assent.dev/assent/operator/internal/acm"
 	"assent.dev/assent/operator/internal/controller/drainable"
+	plan "assent.dev/assent/operator/internal/plan/drainable"
 )
 
-// addDrainable adds the controller of the condition Drainable, which runs in the leader. It disrupts nothing, so it is no link of the chain.
+// addDrainable adds the controllers of the conditions Drainable and DrainableIfEnforced, which run in the leader. They disrupt nothing,
+// so they are no links of the chain.
 func addDrainable(mgr ctrl.Manager, o *options, r access, acms acm.Connections) error {
 	ask := acm.Policies{Cluster: o.cluster, Connections: acms}
-	c := &drainable.Controller{Client: mgr.GetClient(), Clock: clock.RealClock{}, Policies: r.policies, Preview: ask.PreviewDrain}
-	return c.SetupWithManager(mgr)
+	for _, condition := range []plan.Condition{plan.AsItIs, plan.IfEnforced} {
+		c := &drainable.Controller{Condition: condition, Client: mgr.GetClient(), Clock: clock.RealClock{}, Policies: r.policies, Preview: ask.PreviewDrain}
+		if err := c.SetupWithManager(mgr); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -20,7 +20,10 @@ func addPolicies(mgr ctrl.Manager, o *options, r access, acms acm.Connections) e
 	status := &policy.Status{
 		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Clock: clock.RealClock{}, Report: ask.Report,
 	}
-	grants := &policy.Grants{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Account: types.NamespacedName{Namespace: o.leaderNamespace, Name: o.acmAccount}}
+	grants := &policy.Grants{
+		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Suspension: r.suspension,
+		Account: types.NamespacedName{Namespace: o.leaderNamespace, Name: o.acmAccount},
+	}
 	members := &policy.Members{Client: mgr.GetClient(), Targets: r.targets, Clock: clock.RealClock{}, Events: mgr.GetEventRecorder(leaseName), See: ask.See}
 	return errors.Join(status.SetupWithManager(mgr), members.SetupWithManager(mgr), grants.SetupWithManager(mgr))
 }

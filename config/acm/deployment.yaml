@@ -25,6 +25,7 @@ spec:
         assent.dev/ask-secret: assent-ask
     spec:
       serviceAccountName: assent-acm
+      nodeSelector: {kubernetes.io/os: linux}
       priorityClassName: system-cluster-critical
       topologySpreadConstraints:
         - maxSkew: 1

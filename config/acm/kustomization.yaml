@@ -13,6 +13,8 @@ configMapGenerator:
     files: [clients.yaml]
     options:
       disableNameSuffixHash: true
+# We do not own this name on Docker Hub. No image has this digest, so no stranger's is pulled. An overlay's newTag or digest replaces it.
 images:
   - name: assent/acm
     newTag: dev
+    digest: sha256:0000000000000000000000000000000000000000000000000000000000000000

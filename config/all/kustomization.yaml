@@ -1,4 +1,4 @@
-# Everything, with one command: kubectl apply --server-side -k config/all
+# Everything. An overlay has to name the images, as the one that make images writes into bin/install does.
 # To uninstall: kubectl delete -k config/all -l '!assent.dev/stays'. See docs/switch-off.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -4,6 +4,10 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:
   - pairs: {app.kubernetes.io/version: dev, assent.dev/stays: "true"}
+# As in config/stays.
+commonAnnotations:
+  argocd.argoproj.io/sync-options: Prune=false,Delete=false
+  kustomize.toolkit.fluxcd.io/prune: disabled
 resources:
   - bases/assent.dev_inspections.yaml
   - bases/assent.dev_listatefulsets.yaml

@@ -6,6 +6,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses making a Pod the owner of a guarded PVC, which would be deleted with that Pod.
   name: assent-guarded-claims
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -24,16 +25,27 @@ spec:
   matchConditions:
     - name: owned
       expression: "object.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Pod')"
-    - name: guarded
+  variables:
+    - name: setIsDeleted
+      expression: has(params.metadata.deletionTimestamp)
+    - name: recreatesAll
+      expression: params.spec.updateStrategy.type == 'Recreate'
+    - name: observed
+      expression: "params.metadata.?annotations[?'assent.dev/observed'] == params.metadata.?labels[?'assent.dev/policy']"
+    - name: freed
+      expression: "oldObject.metadata.?labels[?'assent.dev/unguarded'] == optional.of(params.metadata.labels['assent.dev/policy'])"
+    - name: heldByLabel
+      expression: "params == null || !(variables.setIsDeleted || variables.recreatesAll || variables.observed || variables.freed)"
+    - name: newPodOwners
       expression: >-
-        params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
-        params.metadata.?annotations[?'assent.dev/observed'] != params.metadata.?labels[?'assent.dev/policy'] &&
-        oldObject.metadata.?labels[?'assent.dev/unguarded'] != optional.of(params.metadata.labels['assent.dev/policy'])
+        object.metadata.?ownerReferences.orValue([]).filter(o, o.kind == 'Pod' && !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid))
+    - name: newOwnerIsOfSet
+      expression: >-
+        variables.newPodOwners.exists(o, o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
+    - name: getsGuardedOwner
+      expression: "params == null ? size(variables.newPodOwners) > 0 : variables.newOwnerIsOfSet"
   validations:
-    - expression: >-
-        !object.metadata.ownerReferences.exists(o, o.kind == 'Pod' &&
-        !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid) &&
-        (params == null || o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')))
+    - expression: "!(variables.heldByLabel && variables.getsGuardedOwner)"
       reason: Forbidden
       message: "Assent deletes this PVC once its policy approves; see: kubectl get op. While Assent is suspended or uninstalled, set whenScaled: Retain, and delete the PVC yourself"
 ---
@@ -42,6 +54,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-claims
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-guarded-claims
   paramRef:
@@ -55,6 +68,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-claims-by-label
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-guarded-claims
   matchResources:

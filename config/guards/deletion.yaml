@@ -8,6 +8,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses deleting a set that has spec.deletionProtection, and deleting a set with --cascade=orphan.
   name: assent-deletion-protection
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -20,13 +21,18 @@ spec:
     - name: its-namespace-stays
       expression: >-
         !(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager'])
+  variables:
+    - name: protected
+      expression: "!has(oldObject.spec.guards) && oldObject.spec.?deletionProtection.orValue(false)"
+    - name: orphansByPolicy
+      expression: has(request.options) && has(request.options.propagationPolicy) && request.options.propagationPolicy == 'Orphan'
+    - name: orphansByFlag
+      expression: has(request.options) && has(request.options.orphanDependents) && request.options.orphanDependents
   validations:
-    - expression: "has(oldObject.spec.guards) || !has(oldObject.spec.deletionProtection) || !oldObject.spec.deletionProtection"
+    - expression: "!variables.protected"
       reason: Forbidden
       message: "spec.deletionProtection: is true, so this set is not deleted; set it to false first"
-    - expression: >-
-        !has(request.options) || !(has(request.options.propagationPolicy) && request.options.propagationPolicy == 'Orphan' ||
-        has(request.options.orphanDependents) && request.options.orphanDependents)
+    - expression: "!variables.orphansByPolicy && !variables.orphansByFlag"
       reason: Forbidden
       message: "propagationPolicy: Orphan would leave pods that no controller manages; delete the set without --cascade=orphan. Its PVCs stay unless spec.retention.whenDeleted is Delete"
 ---
@@ -34,6 +40,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-deletion-protection
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-deletion-protection
   validationActions: [Deny]
@@ -44,6 +51,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses deleting the namespace of a set that has spec.deletionProtection.
   name: assent-namespace-deletion-protection
+  labels: {assent.dev/stays: "true"}
 spec:
   # Namespaces are everybody's: without our kinds, or when they cannot be read, they are deleted as ever.
   failurePolicy: Ignore
@@ -66,6 +74,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-namespace-deletion-protection
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-namespace-deletion-protection
   paramRef:

@@ -40,15 +40,18 @@ spec:
         operations: [CREATE]
         resources: [inspections]
   matchConditions:
+    - name: eviction-or-its-probe
+      expression: "request.resource.resource != 'inspections' || object.metadata.?labels[?'assent.dev/probe'] == optional.of('eviction')"
     - name: unanswered
+      expression: "request.resource.resource != 'pods' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+    - name: its-probe
       expression: >-
-        request.resource.resource == 'inspections' ? object.metadata.?labels[?'assent.dev/probe'] == optional.of('eviction') :
-        request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))
+        request.resource.resource != 'revisions' ||
+        (object.metadata.labels['assent.dev/guard'] == 'by-owner' && object.spec.set == (params == null ? '' : params.metadata.name))
     - name: its-pod
       expression: >-
-        request.resource.resource == 'revisions' ?
-        object.metadata.labels['assent.dev/guard'] == 'by-owner' && object.spec.set == (params == null ? '' : params.metadata.name) :
-        request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
+        request.resource.resource == 'revisions' ||
+        (request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
     # Setting: the accounts that are never held. config/components/never-hold fills the list.
     - name: held
       expression: "!(request.userInfo.username in [])"
@@ -56,14 +59,24 @@ spec:
     # Setting: eviction.unanswered of the sets that have none. config/components/unanswered-pdb changes it.
     - name: unansweredDefault
       expression: "'Refuse'"
+    - name: isProbe
+      expression: request.resource.resource == 'revisions'
+    - name: setIsDeleted
+      expression: has(params.metadata.deletionTimestamp)
+    - name: recreatesAll
+      expression: params.spec.updateStrategy.type == 'Recreate'
+    - name: observed
+      expression: "params.metadata.?annotations[?'assent.dev/observed'] == params.metadata.?labels[?'assent.dev/policy']"
+    # The operator writes this annotation for a Policy with eviction.unanswered: PDB.
+    - name: policySaysPDB
+      expression: "params.metadata.?annotations[?'assent.dev/unanswered-by-pdb'] == params.metadata.?labels[?'assent.dev/policy']"
+    - name: unanswered
+      expression: >-
+        params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue(variables.policySaysPDB ? 'PDB' : variables.unansweredDefault).trim()
   validations:
-    - expression: "request.resource.resource != 'revisions'"
+    - expression: "!variables.isProbe"
       messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
-    - expression: >-
-        request.resource.resource == 'revisions' ||
-        has(params.metadata.deletionTimestamp) || params.spec.updateStrategy.type == 'Recreate' ||
-        params.metadata.?annotations[?'assent.dev/observed'] == params.metadata.?labels[?'assent.dev/policy'] ||
-        params.metadata.?annotations[?'assent.dev/eviction.unanswered'].orValue(variables.unansweredDefault).trim() == 'PDB'
+    - expression: variables.isProbe || variables.setIsDeleted || variables.recreatesAll || variables.observed || variables.unanswered == 'PDB'
       reason: Forbidden
       messageExpression: >-
         'the Assent operator did not answer, so it is not known whether pod ' + request.name + ' is safe to evict. Try again, and check the operator: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. To let the PodDisruptionBudget decide meanwhile: kubectl annotate statefulset ' + params.metadata.name + ' -n ' + request.namespace + ' assent.dev/eviction.unanswered=PDB'
@@ -103,6 +116,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses evicting a pod of a LiStatefulSet or another guarded workload without the operator's answer.
   name: assent-evictions
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -127,18 +141,25 @@ spec:
         operations: [CREATE]
         resources: [inspections]
   matchConditions:
+    - name: eviction-or-its-probe
+      expression: "request.resource.resource != 'inspections' || object.metadata.?labels[?'assent.dev/probe'] == optional.of('eviction')"
     - name: unanswered
+      expression: "request.resource.resource != 'pods' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+    - name: its-probe
       expression: >-
-        request.resource.resource == 'inspections' ? object.metadata.?labels[?'assent.dev/probe'] == optional.of('eviction') :
-        request.resource.resource == 'revisions' || !('assent.dev/answered' in object.metadata.?annotations.orValue({}))
-    # Other kinds than StatefulSet may generate the end of a name. The stand-in of pods that a Policy selects lists them.
+        request.resource.resource != 'revisions' ||
+        (object.metadata.labels['assent.dev/guard'] == 'by-pod' && object.spec.set == params.metadata.name)
+    # The stand-in of pods that a Policy selects lists them.
+    - name: its-listed-pod
+      expression: >-
+        request.resource.resource == 'revisions' || params.spec.?guards.?kind.orValue('') != 'Policy' ||
+        request.name in params.spec.guards.?pods.orValue([])
+    # Other kinds than StatefulSet may generate the end of a name.
     - name: its-pod
       expression: >-
-        request.resource.resource == 'revisions' ?
-        object.metadata.labels['assent.dev/guard'] == 'by-pod' && object.spec.set == params.metadata.name :
-        params.spec.?guards.?kind.orValue('') == 'Policy' ? request.name in params.spec.guards.?pods.orValue([]) :
-        request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches(
-        params.spec.?guards.?kind.orValue('StatefulSet') == 'StatefulSet' ? '^-[0-9]+(-i[0-9]+)?$' : '^-[a-z0-9]+$')
+        request.resource.resource == 'revisions' || params.spec.?guards.?kind.orValue('') == 'Policy' ||
+        (request.name.startsWith(params.metadata.name + '-') && request.name.substring(size(params.metadata.name)).matches(
+        params.spec.?guards.?kind.orValue('StatefulSet') == 'StatefulSet' ? '^-[0-9]+(-i[0-9]+)?$' : '^-[a-z0-9]+$'))
     # Setting: the accounts that are never held. config/components/never-hold fills the list.
     - name: held
       expression: "!(request.userInfo.username in [])"
@@ -146,14 +167,19 @@ spec:
     # Setting: eviction.unanswered of the sets that have none. config/components/unanswered-pdb changes it.
     - name: unansweredDefault
       expression: "'Refuse'"
-  validations:
-    - expression: "request.resource.resource != 'revisions'"
-      messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+    - name: isProbe
+      expression: request.resource.resource == 'revisions'
+    - name: setIsDeleted
+      expression: has(params.metadata.deletionTimestamp)
     # The rule above decides about a labeled StatefulSet. But it cannot see a Policy that says Refuse against the default PDB.
-    - expression: >-
-        request.resource.resource == 'revisions' || has(params.metadata.deletionTimestamp) ||
-        (params.spec.?guards.?hold.orValue('') == 'by-owner' && variables.unansweredDefault != 'PDB') ||
-        params.spec.?eviction.?unanswered.orValue(variables.unansweredDefault) == 'PDB'
+    - name: leftToTheRuleAbove
+      expression: params.spec.?guards.?hold.orValue('') == 'by-owner' && variables.unansweredDefault != 'PDB'
+    - name: unanswered
+      expression: params.spec.?eviction.?unanswered.orValue(variables.unansweredDefault)
+  validations:
+    - expression: "!variables.isProbe"
+      messageExpression: "'evictions are held; answered=' + string('assent.dev/answered' in object.metadata.?annotations.orValue({}))"
+    - expression: variables.isProbe || variables.setIsDeleted || variables.leftToTheRuleAbove || variables.unanswered == 'PDB'
       reason: Forbidden
       messageExpression: >-
         'the Assent operator did not answer, so it is not known whether pod ' + request.name + ' is safe to evict. Try again, and check the operator: kubectl get pods -A -l app.kubernetes.io/name=assent-operator. ' + (has(params.spec.guards) ? 'If you know that it is safe: kubectl delete pod ' + request.name + ' -n ' + request.namespace : 'To let the PodDisruptionBudget decide meanwhile: kubectl patch lss ' + params.metadata.name + ' -n ' + request.namespace + " --type=merge -p '{\"spec\":{\"eviction\":{\"unanswered\":\"PDB\"}}}'")
@@ -163,6 +189,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-evictions
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-evictions
   paramRef:

@@ -10,6 +10,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses deleting one of Assent's CRDs without the annotation assent.dev/confirm-deletion.
   name: assent-kinds
+  labels: {assent.dev/stays: "true"}
   finalizers: [assent.dev/guards-the-kinds]
 spec:
   failurePolicy: Fail
@@ -25,9 +26,7 @@ spec:
         oldObject.metadata.name in ['listatefulsets.assent.dev', 'operations.assent.dev', 'podindices.assent.dev',
         'policies.assent.dev', 'revisions.assent.dev', 'statefulpods.assent.dev']
   validations:
-    - expression: >-
-        has(oldObject.metadata.annotations) && 'assent.dev/confirm-deletion' in oldObject.metadata.annotations &&
-        oldObject.metadata.annotations['assent.dev/confirm-deletion'] == 'true'
+    - expression: "oldObject.metadata.?annotations[?'assent.dev/confirm-deletion'].orValue('') == 'true'"
       reason: Forbidden
       messageExpression: >-
         'deleting this CRD deletes all its objects in the cluster, and with them the pods of all LiStatefulSets; to upgrade it, apply the new one over it. To remove it for good: kubectl annotate crd ' + oldObject.metadata.name + ' assent.dev/confirm-deletion=true'
@@ -36,6 +35,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-kinds
+  labels: {assent.dev/stays: "true"}
   finalizers: [assent.dev/guards-the-kinds]
 spec:
   policyName: assent-kinds

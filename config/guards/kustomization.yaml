@@ -1,18 +1,11 @@
 # What may not happen by accident, held by the API server itself: it needs neither the operator nor its webhooks, and a
 # layer of its own so that the rules for data outlast the operator.
+# An uninstall spares what has the label assent.dev/stays. That is only for rules that protect PVCs or LiStatefulSets.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:
   - pairs: {app.kubernetes.io/version: dev}
-patches:
-  # The uninstall command spares this label. The bindings that wait for the operator go with it: see suspension.yaml.
-  - target: {labelSelector: "!assent.dev/suspendable"}
-    patch: |
-      apiVersion: admissionregistration.k8s.io/v1
-      kind: Any
-      metadata:
-        name: any
-        labels: {assent.dev/stays: "true"}
+components: [../stays]
 resources:
   - kinds.yaml
   - made_by_the_operator.yaml

@@ -4,11 +4,13 @@
 #
 # An overlay may give the operator's account another namespace, a prefix and a suffix. kustomize rewrites no expression.
 # So the operator is an account with assent-operator in its name that also has a right which only the operator's role gives.
+# Admission policies cannot share an expression, so test/install/admission_policies_test.go checks that the copies agree.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses deleting an Operation, PodIndex, Revision or StatefulPod by hand, unless it has no owner.
   name: assent-made-by-the-operator
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -17,13 +19,19 @@ spec:
         apiVersions: ["*"]
         operations: [DELETE]
         resources: [operations, podindices, revisions, statefulpods]
-  validations:
-    - expression: >-
-        !has(oldObject.metadata.ownerReferences) || size(oldObject.metadata.ownerReferences) == 0 ||
-        request.userInfo.username in ['system:serviceaccount:kube-system:generic-garbage-collector',
-        'system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager'] ||
+  variables:
+    - name: operator
+      expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$') &&
         authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
+    - name: hasOwner
+      expression: size(oldObject.metadata.?ownerReferences.orValue([])) > 0
+    - name: cleanup
+      expression: >-
+        request.userInfo.username in ['system:serviceaccount:kube-system:generic-garbage-collector',
+        'system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager']
+  validations:
+    - expression: "!variables.hasOwner || variables.cleanup || variables.operator"
       reason: Forbidden
       messageExpression: >-
         'only the operator deletes ' + request.resource.resource + ', and it recreates any that are missing; edit or delete the LiStatefulSet ' + oldObject.spec.set + ' instead'
@@ -32,6 +40,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-made-by-the-operator
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-made-by-the-operator
   validationActions: [Deny]

@@ -14,16 +14,23 @@ spec:
         operations: [CREATE, UPDATE]
         resources: [policies]
   matchConditions:
-    - name: guards-more
-      expression: >-
-        object.spec.?mode.orValue('') != 'Observe' && (oldObject == null ? has(object.spec.targets) :
-        oldObject.spec.?mode.orValue('') == 'Observe' || has(object.spec.targets) &&
-        (object.spec.?targets != oldObject.spec.?targets || object.spec.?holds != oldObject.spec.?holds))
+    - name: enforces
+      expression: object.spec.?mode.orValue('') != 'Observe'
+  variables:
+    - name: wasObserving
+      expression: oldObject != null && oldObject.spec.?mode.orValue('') == 'Observe'
+    - name: changesTargets
+      expression: oldObject == null || object.spec.?targets != oldObject.spec.?targets || object.spec.?holds != oldObject.spec.?holds
+    - name: guardsMore
+      expression: variables.wasObserving || (has(object.spec.targets) && variables.changesTargets)
+    - name: mark
+      expression: "object.metadata.?annotations[?'assent.dev/answered'].orValue('')"
+    - name: formerMark
+      expression: "oldObject == null ? '' : oldObject.metadata.?annotations[?'assent.dev/answered'].orValue('')"
+    - name: answered
+      expression: variables.mark != '' && variables.mark != variables.formerMark
   validations:
-    - expression: >-
-        object.metadata.?annotations[?'assent.dev/answered'].orValue('') !=
-        (oldObject == null ? '' : oldObject.metadata.?annotations[?'assent.dev/answered'].orValue(''))
-        && 'assent.dev/answered' in object.metadata.?annotations.orValue({})
+    - expression: "!variables.guardsMore || variables.answered"
       messageExpression: >-
         'the Assent operator did not answer, so this Policy guards nothing new until the operator is back; see: kubectl assent scan -n ' + request.namespace
 ---

@@ -54,16 +54,27 @@ spec:
     # What a Policy's spec.holds lists. The label holds all. Only the StatefulSet itself tells a rollout from a scale-in at once.
     - name: holds
       expression: >-
-        params == null || 'assent.dev/policy' in params.metadata.?labels.orValue({}) ? '' : variables.pod.metadata.labels['assent.dev/holds']
+        (params == null || 'assent.dev/policy' in params.metadata.?labels.orValue({})) ? '' : variables.pod.metadata.labels['assent.dev/holds']
     - name: ordinal
       expression: "int(oldObject.metadata.name.substring(size(params.metadata.name) + 1)) - params.spec.?ordinals.?start.orValue(0)"
+    - name: setIsDeleted
+      expression: has(params.metadata.deletionTimestamp)
+    - name: recreatesAll
+      expression: params.spec.updateStrategy.type == 'Recreate'
+    - name: observed
+      expression: "params.metadata.?annotations[?'assent.dev/observed'] == params.metadata.?labels[?'assent.dev/policy']"
+    - name: freed
+      expression: "variables.pod.metadata.?labels[?'assent.dev/unguarded'] == optional.of(params.metadata.labels['assent.dev/policy'])"
+    - name: heldByLabel
+      expression: "params == null || !(variables.setIsDeleted || variables.recreatesAll || variables.observed || variables.freed)"
+    - name: step
+      expression: "(variables.ordinal >= 0 && variables.ordinal < params.spec.replicas) ? 'Rollouts' : 'ScaleIns'"
+    - name: byStatefulSetController
+      expression: request.userInfo.username in variables.statefulSetControllers.split(',')
+    - name: heldInPart
+      expression: "!variables.setIsDeleted && variables.byStatefulSetController && variables.holds.contains(variables.step)"
     - name: guarded
-      expression: >-
-        variables.holds != '' ? !has(params.metadata.deletionTimestamp) && request.userInfo.username in variables.statefulSetControllers.split(',') &&
-        variables.holds.contains(variables.ordinal >= 0 && variables.ordinal < params.spec.replicas ? 'Rollouts' : 'ScaleIns') :
-        params == null || !has(params.metadata.deletionTimestamp) && params.spec.updateStrategy.type != 'Recreate' &&
-        params.metadata.?annotations[?'assent.dev/observed'] != params.metadata.?labels[?'assent.dev/policy'] &&
-        variables.pod.metadata.?labels[?'assent.dev/unguarded'] != optional.of(params.metadata.labels['assent.dev/policy'])
+      expression: "variables.holds == '' ? variables.heldByLabel : variables.heldInPart"
     - name: byController
       expression: >-
         request.userInfo.username in (variables.statefulSetControllers + ',' + variables.otherControllers).split(',')

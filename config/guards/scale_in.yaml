@@ -10,6 +10,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses an unconfirmed edit that removes more than spec.scaleIn.maxPercent of the pods, or that scales to 0 and loses the data.
   name: assent-scale-in
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -23,34 +24,37 @@ spec:
       expression: "!has(oldObject.spec.guards)"
   variables:
     - name: before
-      expression: "has(oldObject.spec.replicas) ? oldObject.spec.replicas : 1"
+      expression: oldObject.spec.?replicas.orValue(1)
     - name: after
-      expression: "has(object.spec.replicas) ? object.spec.replicas : 1"
+      expression: object.spec.?replicas.orValue(1)
+    - name: generation
+      expression: oldObject.metadata.generation
     # The limit of before: the edit that is looked at does not raise its own.
     - name: percent
-      expression: >-
-        has(oldObject.spec.scaleIn) && has(oldObject.spec.scaleIn.maxPercent) ? oldObject.spec.scaleIn.maxPercent : 50
+      expression: oldObject.spec.?scaleIn.?maxPercent.orValue(50)
+    - name: given
+      expression: "object.metadata.?annotations[?'assent.dev/confirm-replicas'].orValue('')"
+    - name: hasClaims
+      expression: size(object.spec.?volumeClaimTemplates.orValue([])) > 0
+    - name: dropsClaims
+      expression: object.spec.?retention.?whenScaled.orValue('Retain') == 'Delete' || !object.spec.?retention.?reuse.orValue(true)
+    - name: confirmation
+      expression: "string(variables.after) + '@' + string(variables.generation)"
+    - name: confirmed
+      expression: variables.given == variables.confirmation
+    - name: losesData
+      expression: variables.before > 0 && variables.after == 0 && variables.hasClaims && variables.dropsClaims
+    - name: withinPercent
+      expression: (variables.before - variables.after) * 100 <= variables.percent * variables.before
     - name: steps
       expression: >-
         variables.after == 0 ? 'for a schedule, set spec.scaleIn.maxPercent: 100 beforehand, or ' :
         100 <= variables.percent * (variables.after + 1) ? 'go in smaller steps, or ' : ''
-    - name: confirmation
-      expression: "string(variables.after) + '@' + string(oldObject.metadata.generation)"
-    - name: confirmed
-      expression: >-
-        has(object.metadata.annotations) && 'assent.dev/confirm-replicas' in object.metadata.annotations &&
-        object.metadata.annotations['assent.dev/confirm-replicas'] == variables.confirmation
-    - name: losesData
-      expression: >-
-        variables.before > 0 && variables.after == 0 &&
-        has(object.spec.volumeClaimTemplates) && size(object.spec.volumeClaimTemplates) > 0 &&
-        (object.spec.?retention.?whenScaled.orValue('Retain') == 'Delete' || !object.spec.?retention.?reuse.orValue(true))
   validations:
-    - expression: "variables.confirmed || !variables.losesData"
+    - expression: variables.confirmed || !variables.losesData
       messageExpression: >-
         'spec.replicas: scaling to 0 would lose the data of all pods; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true and spec.scaleIn.maxPercent: 100 beforehand, or confirm it with the annotation assent.dev/confirm-replicas: "' + variables.confirmation + '", which is valid for this edit only'
-    - expression: >-
-        (variables.before - variables.after) * 100 <= variables.percent * variables.before || variables.confirmed
+    - expression: variables.confirmed || variables.withinPercent
       messageExpression: >-
         'spec.replicas: from ' + string(variables.before) + ' to ' + string(variables.after) + ' removes more than ' + string(variables.percent) + '% of the pods (spec.scaleIn.maxPercent) in one edit; ' + variables.steps + 'confirm it with the annotation assent.dev/confirm-replicas: "' + variables.confirmation + '", which is valid for this edit only'
 ---
@@ -58,6 +62,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-scale-in
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-scale-in
   validationActions: [Deny]
@@ -69,6 +74,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Applies assent-scale-in to kubectl scale and autoscalers.
   name: assent-scale-in-by-scale
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   paramKind:
@@ -80,45 +86,51 @@ spec:
         apiVersions: ["*"]
         operations: [UPDATE]
         resources: [listatefulsets/scale]
+  matchConditions:
+    - name: this-set
+      expression: params.metadata.name == request.name
   variables:
     - name: before
-      expression: "has(oldObject.spec.replicas) ? oldObject.spec.replicas : 0"
+      expression: oldObject.spec.?replicas.orValue(0)
     - name: after
-      expression: "has(object.spec.replicas) ? object.spec.replicas : 0"
+      expression: object.spec.?replicas.orValue(0)
+    - name: generation
+      expression: params.metadata.generation
     - name: percent
-      expression: >-
-        has(params.spec.scaleIn) && has(params.spec.scaleIn.maxPercent) ? params.spec.scaleIn.maxPercent : 50
+      expression: params.spec.?scaleIn.?maxPercent.orValue(50)
+    - name: given
+      expression: "params.metadata.?annotations[?'assent.dev/confirm-replicas'].orValue('')"
+    - name: hasClaims
+      expression: size(params.spec.?volumeClaimTemplates.orValue([])) > 0
+    - name: dropsClaims
+      expression: params.spec.?retention.?whenScaled.orValue('Retain') == 'Delete' || !params.spec.?retention.?reuse.orValue(true)
+    - name: confirmation
+      expression: "string(variables.after) + '@' + string(variables.generation)"
+    - name: confirmed
+      expression: variables.given == variables.confirmation
+    - name: losesData
+      expression: variables.before > 0 && variables.after == 0 && variables.hasClaims && variables.dropsClaims
+    - name: withinPercent
+      expression: (variables.before - variables.after) * 100 <= variables.percent * variables.before
     - name: steps
       expression: >-
         variables.after == 0 ? 'for a schedule, set spec.scaleIn.maxPercent: 100 beforehand, or ' :
         100 <= variables.percent * (variables.after + 1) ? 'go in smaller steps, or ' : ''
-    - name: confirmation
-      expression: "string(variables.after) + '@' + string(params.metadata.generation)"
-    - name: confirmed
-      expression: >-
-        has(params.metadata.annotations) && 'assent.dev/confirm-replicas' in params.metadata.annotations &&
-        params.metadata.annotations['assent.dev/confirm-replicas'] == variables.confirmation
-    - name: losesData
-      expression: >-
-        variables.before > 0 && variables.after == 0 &&
-        has(params.spec.volumeClaimTemplates) && size(params.spec.volumeClaimTemplates) > 0 &&
-        (params.spec.?retention.?whenScaled.orValue('Retain') == 'Delete' || !params.spec.?retention.?reuse.orValue(true))
   validations:
-    - expression: "params.metadata.name != request.name || !has(params.spec.guards)"
+    - expression: "!has(params.spec.guards)"
       messageExpression: "'spec.replicas: this set only stands in for ' + params.spec.guards.kind + ' ' + request.name + '; scale that workload instead'"
-    - expression: "params.metadata.name != request.name || variables.confirmed || !variables.losesData"
+    - expression: variables.confirmed || !variables.losesData
       messageExpression: >-
-        'spec.replicas: scaling to 0 would lose the data of all pods; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true and spec.scaleIn.maxPercent: 100 beforehand, or confirm it first: kubectl annotate --overwrite lss ' + request.name + ' assent.dev/confirm-replicas=' + variables.confirmation
-    - expression: >-
-        params.metadata.name != request.name || variables.confirmed ||
-        (variables.before - variables.after) * 100 <= variables.percent * variables.before
+        'spec.replicas: scaling to 0 would lose the data of all pods; for a schedule, set spec.retention.whenScaled: Retain, spec.retention.reuse: true and spec.scaleIn.maxPercent: 100 beforehand, or confirm it first: kubectl annotate --overwrite lss ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
+    - expression: variables.confirmed || variables.withinPercent
       messageExpression: >-
-        'spec.replicas: from ' + string(variables.before) + ' to ' + string(variables.after) + ' removes more than ' + string(variables.percent) + '% of the pods (spec.scaleIn.maxPercent) in one edit; ' + variables.steps + 'confirm it first: kubectl annotate --overwrite lss ' + request.name + ' assent.dev/confirm-replicas=' + variables.confirmation
+        'spec.replicas: from ' + string(variables.before) + ' to ' + string(variables.after) + ' removes more than ' + string(variables.percent) + '% of the pods (spec.scaleIn.maxPercent) in one edit; ' + variables.steps + 'confirm it first: kubectl annotate --overwrite lss ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-scale-in-by-scale
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-scale-in-by-scale
   paramRef:

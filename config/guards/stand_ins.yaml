@@ -5,6 +5,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Lets only the operator edit the spec of a stand-in, and its label assent.dev/guard. Refuses a stand-in with spec.deletionProtection.
   name: assent-stand-ins
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -43,6 +44,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-stand-ins
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-stand-ins
   validationActions: [Deny]

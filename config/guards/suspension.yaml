@@ -3,7 +3,7 @@
 # A suspension patches their validationActions from Deny to Audit. Warn would not do: applying the manifests adds Deny again, and
 # the API server refuses a binding with both Deny and Warn. Manifests suspend in another way: see config/components/suspended.
 #
-# An uninstall deletes them. Each paramKind keeps a binding that stays, since the API server stops watching a built-in kind with
+# An uninstall deletes them. The paramKind StatefulSet keeps a binding that stays, since the API server stops watching a built-in kind with
 # its last binding, and never begins again (calculatePolicyData in k8s.io/apiserver).
 # The binding assent-suspension-hold owns the PDBs of guarded sets, so the garbage collector deletes them at an uninstall.
 #
@@ -14,6 +14,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Answers the dry runs that ask whether Assent is suspended.
   name: assent-suspension
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -42,7 +43,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-suspension-installed
-  labels: {assent.dev/probe: installed}
+  labels: {assent.dev/probe: installed, assent.dev/stays: "true"}
 spec:
   policyName: assent-suspension
   matchResources:

@@ -6,6 +6,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Lets only the operator set the label assent.dev/unguarded on a Pod or PVC.
   name: assent-unguarded-label
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -20,12 +21,17 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [pods, persistentvolumeclaims]
-  validations:
-    - expression: >-
-        !(object.metadata.?labels[?'assent.dev/unguarded'].hasValue()) ||
-        object.metadata.labels[?'assent.dev/unguarded'] == oldObject.metadata.?labels[?'assent.dev/unguarded'] ||
+  variables:
+    - name: operator
+      expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$') &&
         authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
+    - name: label
+      expression: "object.metadata.?labels[?'assent.dev/unguarded']"
+    - name: setsLabel
+      expression: "variables.label.hasValue() && variables.label != oldObject.metadata.?labels[?'assent.dev/unguarded']"
+  validations:
+    - expression: "!variables.setsLabel || variables.operator"
       reason: Forbidden
       message: "label assent.dev/unguarded: only the operator sets it; to end a guard, remove the label assent.dev/policy from the StatefulSet"
 ---
@@ -33,6 +39,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-unguarded-label
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-unguarded-label
   validationActions: [Deny]
@@ -42,6 +49,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Lets only the operator set the annotation assent.dev/observed. Refuses the label assent.dev/unguarded in templates.
   name: assent-statefulset-switches
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -53,17 +61,25 @@ spec:
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [statefulsets]
-  validations:
-    - expression: >-
-        oldObject == null || !(object.metadata.?annotations[?'assent.dev/observed'].hasValue()) ||
-        object.metadata.annotations[?'assent.dev/observed'] == oldObject.metadata.?annotations[?'assent.dev/observed'] ||
+  variables:
+    - name: operator
+      expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$') &&
         authorizer.group('assent.dev').resource('statefulpods').subresource('status').namespace(request.namespace).check('update').allowed()
+    - name: annotation
+      expression: "object.metadata.?annotations[?'assent.dev/observed']"
+    - name: setsAnnotation
+      expression: "oldObject != null && variables.annotation.hasValue() && variables.annotation != oldObject.metadata.?annotations[?'assent.dev/observed']"
+    - name: freesPods
+      expression: "object.spec.template.?metadata.?labels[?'assent.dev/unguarded'].hasValue()"
+    # The claim templates cannot change later.
+    - name: freesClaims
+      expression: "oldObject == null && object.spec.?volumeClaimTemplates.orValue([]).exists(t, t.?metadata.?labels[?'assent.dev/unguarded'].hasValue())"
+  validations:
+    - expression: "!variables.setsAnnotation || variables.operator"
       reason: Forbidden
       message: "annotation assent.dev/observed: only the operator sets it; write mode: Observe into the Policy"
-    - expression: >-
-        !(object.spec.template.?metadata.?labels[?'assent.dev/unguarded'].hasValue()) &&
-        (oldObject != null || !object.spec.?volumeClaimTemplates.orValue([]).exists(t, t.?metadata.?labels[?'assent.dev/unguarded'].hasValue()))
+    - expression: "!variables.freesPods && !variables.freesClaims"
       reason: Forbidden
       message: "label assent.dev/unguarded: only the operator sets it; take it out of the template"
 ---
@@ -71,6 +87,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-statefulset-switches
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-statefulset-switches
   validationActions: [Deny]

@@ -31,14 +31,14 @@ spec:
   matchConditions:
     - name: its-pod
       expression: >-
-        params == null || oldObject.metadata.name.startsWith(params.metadata.name + '-') &&
-        oldObject.metadata.name.substring(size(params.metadata.name)).matches('^-[0-9]+$')
+        params == null ||
+        (oldObject.metadata.name.startsWith(params.metadata.name + '-') && oldObject.metadata.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
     # With spec.holds, pods.yaml decides about the StatefulSet controller. These are its names there.
     - name: its-step
       expression: >-
         request.operation == 'CREATE' || params != null || oldObject.metadata.labels['assent.dev/guard'] != 'partial' ||
-        oldObject.metadata.labels[?'assent.dev/holds'].orValue('').contains('Deletes') &&
-        !(request.userInfo.username in ['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager'])
+        (oldObject.metadata.labels[?'assent.dev/holds'].orValue('').contains('Deletes') &&
+        !(request.userInfo.username in ['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager']))
     # Setting: the accounts that are never held. config/components/never-hold fills the list.
     - name: held
       expression: "!(request.userInfo.username in [])"
@@ -51,15 +51,16 @@ spec:
         oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'DisruptionTarget' && c.status == 'True')
     # Without service accounts all controllers have one name. The garbage collector sends a propagationPolicy (deleteObject in
     # Kubernetes), and the StatefulSet controller sends none (DeletePod).
+    - name: unnamedGarbageCollector
+      expression: request.userInfo.username == 'system:kube-controller-manager' && has(request.options.propagationPolicy)
     - name: cleanup
       expression: >-
-        'system:nodes' in request.userInfo.groups || request.userInfo.username in [
-        'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller'] ||
-        request.userInfo.username == 'system:kube-controller-manager' && has(request.options.propagationPolicy)
+        'system:nodes' in request.userInfo.groups || variables.unnamedGarbageCollector || request.userInfo.username in [
+        'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller']
     # MongoDB's community operator stops a member, whose pod then deletes itself. It tries once, and stays Ready.
     - name: itself
       expression: "oldObject.metadata.uid in request.userInfo.?extra[?'authentication.kubernetes.io/pod-uid'].orValue([])"
-    - name: confirmed
+    - name: deletionConfirmed
       expression: "oldObject.metadata.?annotations[?'assent.dev/confirm-deletion'].orValue('') == 'true'"
     # See made_by_the_operator.yaml.
     - name: operator
@@ -69,7 +70,7 @@ spec:
   validations:
     - expression: "request.operation != 'CREATE'"
       message: targets are held, also in part
-    - expression: "request.operation == 'CREATE' || variables.lost || variables.cleanup || variables.itself || variables.confirmed || variables.operator"
+    - expression: "request.operation == 'CREATE' || variables.lost || variables.cleanup || variables.itself || variables.deletionConfirmed || variables.operator"
       reason: Forbidden
       messageExpression: >-
         'Assent deletes this pod once its policy approves; see: kubectl get op. The delete request expires a minute after the last attempt. To delete the pod without an approval, first run: kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + request.namespace + ' assent.dev/confirm-deletion=true'
@@ -111,6 +112,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Applies assent-guarded-claims to the PVCs of a targeted StatefulSet.
   name: assent-targeted-claims
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -128,11 +130,15 @@ spec:
   matchConditions:
     - name: holds-scale-ins
       expression: "'ScaleIns' in params.spec.guards.?holds.orValue(['ScaleIns'])"
+  variables:
+    - name: newPodOwners
+      expression: >-
+        object.metadata.?ownerReferences.orValue([]).filter(o, o.kind == 'Pod' && !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid))
+    - name: newOwnerIsOfSet
+      expression: >-
+        variables.newPodOwners.exists(o, o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
   validations:
-    - expression: >-
-        !object.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Pod' &&
-        !oldObject.metadata.?ownerReferences.orValue([]).exists(was, was.uid == o.uid) &&
-        o.name.startsWith(params.metadata.name + '-') && o.name.substring(size(params.metadata.name)).matches('^-[0-9]+$'))
+    - expression: "!variables.newOwnerIsOfSet"
       reason: Forbidden
       message: "Assent deletes this PVC once its policy approves; see: kubectl get op. While Assent is suspended or uninstalled, set whenScaled: Retain, and delete the PVC yourself"
 ---
@@ -140,6 +146,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-targeted-claims
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-targeted-claims
   paramRef:
@@ -155,6 +162,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Applies assent-guarded-scale-to-zero to a targeted StatefulSet.
   name: assent-targeted-scale-to-zero
+  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -177,16 +185,28 @@ spec:
   variables:
     - name: scale
       expression: "request.kind.kind == 'Scale'"
-    - name: whenScaled
-      expression: >-
-        variables.scale ? params.spec.?retention.?whenScaled.orValue('') : object.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled.orValue('')
+    - name: before
+      expression: oldObject.?spec.?replicas.orValue(0)
+    - name: after
+      expression: object.?spec.?replicas.orValue(0)
+    - name: generation
+      expression: "variables.scale ? params.spec.guards.generation : oldObject.metadata.generation"
     - name: given
       expression: >-
         variables.scale ? params.spec.guards.?confirmReplicas.orValue('') : object.metadata.?annotations[?'assent.dev/confirm-replicas'].orValue('')
+    - name: hasClaims
+      expression: size(params.spec.?volumeClaimTemplates.orValue([])) > 0
+    - name: dropsClaims
+      expression: >-
+        (variables.scale ? params.spec.?retention.?whenScaled.orValue('') : object.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled.orValue('')) == 'Delete'
     - name: confirmation
-      expression: "'0@' + string(variables.scale ? params.spec.guards.generation : oldObject.metadata.generation)"
+      expression: "string(variables.after) + '@' + string(variables.generation)"
+    - name: confirmed
+      expression: variables.given == variables.confirmation
+    - name: losesData
+      expression: variables.before > 0 && variables.after == 0 && variables.hasClaims && variables.dropsClaims
   validations:
-    - expression: "size(params.spec.?volumeClaimTemplates.orValue([])) == 0 || variables.whenScaled != 'Delete' || variables.given == variables.confirmation"
+    - expression: variables.confirmed || !variables.losesData
       messageExpression: >-
         'spec.replicas: scaling to 0 would lose the data of all pods; set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain, or confirm it first: kubectl annotate --overwrite statefulset ' + request.name + ' -n ' + request.namespace + ' assent.dev/confirm-replicas=' + variables.confirmation
 ---
@@ -194,6 +214,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-targeted-scale-to-zero
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-targeted-scale-to-zero
   paramRef:

@@ -19,7 +19,7 @@ spec:
         resources: [policies]
   matchConditions:
     - name: ends-a-guard
-      expression: "object == null || has(oldObject.spec.targets) && object.spec.?targets != oldObject.spec.?targets"
+      expression: "object == null || (has(oldObject.spec.targets) && object.spec.?targets != oldObject.spec.?targets)"
   variables:
     - name: owed
       expression: "oldObject.?status.?actions.orValue([]).filter(r, has(r.undo) || r.need.?undo.orValue(false))"

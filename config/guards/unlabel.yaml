@@ -5,6 +5,7 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses removing the label from a StatefulSet whose held scale-in would then delete PVCs.
   name: assent-guarded-unlabel
+  labels: {assent.dev/stays: "true"}
 spec:
   # StatefulSets are everybody's: see pods.yaml.
   failurePolicy: Ignore
@@ -21,11 +22,17 @@ spec:
   matchConditions:
     - name: the-label-goes
       expression: "!('assent.dev/policy' in object.metadata.?labels.orValue({}))"
+  variables:
+    - name: scalesIn
+      expression: oldObject.?status.?replicas.orValue(0) > object.spec.replicas
+    - name: hasClaims
+      expression: size(object.spec.?volumeClaimTemplates.orValue([])) > 0
+    - name: dropsClaims
+      expression: object.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled.orValue('Retain') == 'Delete'
+    - name: wasObserved
+      expression: "oldObject.metadata.?annotations[?'assent.dev/observed'] == oldObject.metadata.?labels[?'assent.dev/policy']"
   validations:
-    - expression: >-
-        oldObject.?status.?replicas.orValue(0) <= object.spec.replicas || size(object.spec.?volumeClaimTemplates.orValue([])) == 0 ||
-        oldObject.metadata.?annotations[?'assent.dev/observed'] == oldObject.metadata.?labels[?'assent.dev/policy'] ||
-        object.spec.?persistentVolumeClaimRetentionPolicy.?whenScaled.orValue('Retain') != 'Delete'
+    - expression: "variables.wasObserved || !(variables.scalesIn && variables.hasClaims && variables.dropsClaims)"
       messageExpression: >-
         'label assent.dev/policy: without it, Kubernetes would delete the PVCs of the surplus pods at once; keep the label, raise spec.replicas to ' + string(oldObject.status.replicas) + ', or first set spec.persistentVolumeClaimRetentionPolicy.whenScaled: Retain'
 ---
@@ -33,6 +40,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-guarded-unlabel
+  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-guarded-unlabel
   validationActions: [Deny]

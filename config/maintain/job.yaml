@@ -23,6 +23,7 @@ spec:
         karpenter.sh/do-not-disrupt: "true"
     spec:
       serviceAccountName: assent-maintain
+      nodeSelector: {kubernetes.io/os: linux}
       restartPolicy: Never
       terminationGracePeriodSeconds: 60
       affinity:

@@ -19,6 +19,7 @@ spec:
         app.kubernetes.io/part-of: assent
     spec:
       serviceAccountName: assent-operator
+      nodeSelector: {kubernetes.io/os: linux}
       # A full cluster must not push out what repairs it.
       priorityClassName: system-cluster-critical
       topologySpreadConstraints:

@@ -4,6 +4,8 @@ resources:
   - deployment.yaml
   - network_policy.yaml
   - pod_disruption_budget.yaml
+# We do not own this name on Docker Hub. No image has this digest, so no stranger's is pulled. An overlay's newTag or digest replaces it.
 images:
   - name: assent/operator
     newTag: dev
+    digest: sha256:0000000000000000000000000000000000000000000000000000000000000000

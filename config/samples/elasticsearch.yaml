@@ -96,6 +96,7 @@ spec:
               mountPath: /usr/share/elasticsearch/data
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

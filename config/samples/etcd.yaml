@@ -44,6 +44,7 @@ spec:
         # Claims outlive a member that was removed: its data is put aside before a new member starts.
         - name: own-data
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent
@@ -135,6 +136,7 @@ spec:
               mountPath: /var/lib/etcd
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

@@ -50,6 +50,7 @@ spec:
         # Brings the agent into the server's container.
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

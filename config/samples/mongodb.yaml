@@ -75,6 +75,7 @@ spec:
               mountPath: /data/db
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

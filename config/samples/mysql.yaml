@@ -87,6 +87,7 @@ spec:
               mountPath: /etc/mysql-secret
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

@@ -98,6 +98,7 @@ spec:
               mountPath: /usr/share/opensearch/data
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

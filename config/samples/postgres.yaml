@@ -123,6 +123,7 @@ spec:
               mountPath: /etc/patroni
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

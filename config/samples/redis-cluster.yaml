@@ -108,6 +108,7 @@ spec:
               mountPath: /data
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

@@ -46,6 +46,7 @@ spec:
         # Asks the Sentinels who is master: a server that was one must not simply begin again as one.
         - name: role
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent
@@ -155,6 +156,7 @@ spec:
               mountPath: /data
         - name: agent
           image: assent/acm:dev
+          imagePullPolicy: Never # remove this once the image names your own registry
           command: [/acm]
           args:
             - agent

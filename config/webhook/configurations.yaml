@@ -2,6 +2,8 @@
 # must hold at any time is in the rules of the kinds and in config/guards.
 # The operator writes each caBundle, and each path: that has the token by which it knows the API server. State neither here, or
 # each apply takes them back.
+# Without admissions.enforcer/disabled, AKS writes each namespaceSelector itself, and an apply that excludes namespaces conflicts with that
+# (its FAQ, "Can admission controller webhooks impact kube-system and internal AKS namespaces?").
 # Overlays patch the webhooks by their position, so a new one goes last. The API server calls the mutating ones in this order,
 # and all of them before any admission policy.
 apiVersion: admissionregistration.k8s.io/v1
@@ -10,6 +12,8 @@ metadata:
   name: assent-operator-webhook
   labels:
     app.kubernetes.io/part-of: assent
+  annotations:
+    admissions.enforcer/disabled: "true"
 webhooks:
   # Writes the author's name beside a break-glass override. Marks a Policy that guards more than before, as a sign that the operator is there.
   - name: orders.assent.dev
@@ -26,12 +30,14 @@ webhooks:
     matchConditions:
       - name: has-an-order
         expression: >-
-          request.resource.resource == 'policies' ?
-          object.?spec.?mode.orValue('') != 'Observe' && (oldObject == null ? object.?spec.?targets.hasValue() :
-          oldObject.spec.?mode.orValue('') == 'Observe' || object.?spec.?targets != oldObject.spec.?targets ||
-          object.?spec.?holds != oldObject.spec.?holds) :
-          has(object.metadata.annotations) && ('assent.dev/break-glass' in object.metadata.annotations ||
-          'assent.dev/break-glass-by' in object.metadata.annotations)
+          request.resource.resource == 'policies' ||
+          ['assent.dev/break-glass', 'assent.dev/break-glass-by'].exists(k, k in object.metadata.?annotations.orValue({}))
+      - name: enforces
+        expression: "request.resource.resource != 'policies' || object.?spec.?mode.orValue('') != 'Observe'"
+      - name: guards-more
+        expression: >-
+          request.resource.resource != 'policies' || (oldObject == null ? object.?spec.?targets.hasValue() :
+          (oldObject.spec.?mode.orValue('') == 'Observe' || object.?spec.?targets != oldObject.spec.?targets || object.?spec.?holds != oldObject.spec.?holds))
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 5
@@ -52,10 +58,13 @@ webhooks:
       matchExpressions:
         - {key: assent.dev/guard, operator: Exists}
     matchConditions:
-      - name: by-another-controller
+      - name: not-yet-deleted
+        expression: "!has(oldObject.metadata.deletionTimestamp)"
+      - name: observed-or-by-another-controller
         expression: >-
-          !has(oldObject.metadata.deletionTimestamp) && (oldObject.metadata.labels['assent.dev/guard'] == 'none' ||
-          !request.userInfo.username.matches('^system:serviceaccount:(kube-system:statefulset-controller|.*assent-operator[^:]*)$'))
+          oldObject.metadata.labels['assent.dev/guard'] == 'none' ||
+          !(request.userInfo.username == 'system:serviceaccount:kube-system:statefulset-controller' ||
+          request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$'))
       # Setting: the accounts that are never held. config/components/never-hold fills the list.
       - name: held
         expression: "!(request.userInfo.username in [])"
@@ -113,7 +122,8 @@ webhooks:
     failurePolicy: Ignore
     sideEffects: None
     timeoutSeconds: 5
-  # Puts Assent's labels on the successor of a guarded pod that the operator has deleted. It refuses nothing.
+  # Puts Assent's labels on the successor of a guarded pod that the operator has deleted, and on each new pod of an observed StatefulSet.
+  # It refuses nothing.
   # Without the webhook the operator finds that Pod by a list, and patches it.
   - name: successors.assent.dev
     admissionReviewVersions: [v1]
@@ -189,6 +199,8 @@ metadata:
   name: assent-operator-webhook
   labels:
     app.kubernetes.io/part-of: assent
+  annotations:
+    admissions.enforcer/disabled: "true"
 webhooks:
   # Refuses a LiStatefulSet with a template, mount, canary, Service port, ACM or override that cannot work. A new template gets a
   # dry run as a Pod. Without the webhook the set is stored, and its events and conditions report the mistake.

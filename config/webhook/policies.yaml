@@ -1,7 +1,8 @@
 # The ACM reads what a Policy names, and sends it where the Policy says. So whoever writes a spec must be allowed to read all that
 # it names, also what an earlier author named. The API server checks this itself, even while the operator is away.
 # Each check is an expression of its own: the limit on an expression's cost allows only two.
-# These rules come with the operator's rights. A removal by label leaves them, as it leaves the Policies.
+# These rules come with the operator's rights. The first stays after an uninstall, as the Policies do: the next installation would grant
+# the ACM a Secret that somebody has named meanwhile.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -73,7 +74,6 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Refuses a recording to whoever could not write the Policy.
   name: assent-recordings
-  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -96,7 +96,6 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-recordings
-  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-recordings
   validationActions: [Deny]
@@ -108,7 +107,6 @@ kind: ValidatingAdmissionPolicy
 metadata:
   # Lets the operator grant only get on named Secrets, and only to the ACM's ServiceAccount.
   name: assent-grants
-  labels: {assent.dev/stays: "true"}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -121,15 +119,22 @@ spec:
   matchConditions:
     - name: by-the-operator
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*assent-operator[^:]*$')
+  variables:
+    - name: hasRules
+      expression: has(dyn(object).rules) && dyn(object).rules != null
+    - name: onlyGetsNamedSecrets
+      expression: >-
+        dyn(object).rules.all(r, r.apiGroups == [''] && r.resources == ['secrets'] && r.verbs == ['get'] && has(r.resourceNames) && size(r.resourceNames) > 0)
+    - name: bindsKnownRole
+      expression: dyn(object).roleRef.name in ['assent-policy-secrets', 'view']
+    - name: bindsOnlyTheACM
+      expression: >-
+        dyn(object).subjects.all(s, s.kind == 'ServiceAccount' && s.name.contains('assent-acm') && s['namespace'] == request.userInfo.username.split(':')[2])
   validations:
-    - expression: >-
-        !has(dyn(object).rules) || dyn(object).rules == null || dyn(object).rules.all(r,
-        r.apiGroups == [''] && r.resources == ['secrets'] && r.verbs == ['get'] && has(r.resourceNames) && size(r.resourceNames) > 0)
+    - expression: "!variables.hasRules || variables.onlyGetsNamedSecrets"
       reason: Forbidden
       message: the operator grants only get, on Secrets by name
-    - expression: >-
-        !has(dyn(object).subjects) || dyn(object).roleRef.name in ['assent-policy-secrets', 'view'] && dyn(object).subjects.all(s,
-        s.kind == 'ServiceAccount' && s.name.contains('assent-acm') && s['namespace'] == request.userInfo.username.split(':')[2])
+    - expression: "!has(dyn(object).subjects) || (variables.bindsKnownRole && variables.bindsOnlyTheACM)"
       reason: Forbidden
       message: the operator grants only to an account of its own namespace with assent-acm in its name
 ---
@@ -137,7 +142,6 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: assent-grants
-  labels: {assent.dev/stays: "true"}
 spec:
   policyName: assent-grants
   validationActions: [Deny]

@@ -48,6 +48,7 @@ func warnsBeforeADrain(u *tenant) {
 
 	u.ships("extends: redis_replication, mode: Observe")
 	u.prints(drainableIs, "True NotHeld")
+	u.prints(strings.Replace(drainableIs, "Drainable", "DrainableIfEnforced", 1), "True Approved")
 }
 
 // redisCommands runs commands on one of the servers of redisWithPassword.

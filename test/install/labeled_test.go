@@ -337,10 +337,15 @@ func brokenRule(u *tenant, acm string) {
 	require.Contains(u, operator.log.String(), "the StatefulSet controller is "+statefulSetController+"; add it to statefulSetControllers")
 	u.awaits("0 sets") // the label went while the operator was away
 
+	u.ships("extends: default, connection: {secretRef: {name: login}}")
+	u.prints("auth can-i get secret/login"+asACM, "yes\n")
 	require.NoError(u, install.Delete(u.Context(), u.cp.Config(), filepath.Join(configDir, "guards")))
+	u.prints("auth can-i get secret/login"+asACM, "no\n") // the grants go with the installation, although the Policy stays
+	u.prints("auth can-i list configmaps"+asACM, "no\n")
 	u.prints("label statefulset db assent.dev/policy=gate --dry-run=server", "assent-guarded-pods is not installed")
 	u.kubectl("label statefulset db assent.dev/policy=gate")
 	u.awaits("set db 3 Waiting the admission policy assent-guarded-pods is not installed")
 	apply(u.T, u.cp, "guards", nowhere)
 	u.awaitsHold(statefulSetController, "db-2")
+	u.awaits("set db 3 Waiting .*restart the API server")
 }

@@ -66,7 +66,7 @@ const (
 )
 
 // serveGate runs an ACM with the policies gate, keep, open, default and redis_replication.
-func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string) *program {
+func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string, flags ...string) *program {
 	t.Helper()
 	bundles := t.TempDir()
 	for name, policy := range map[string]string{"gate": gatePolicy, "keep": keepPolicy, "open": openPolicy} {
@@ -77,7 +77,7 @@ func serveGate(t *testing.T, cp *controlplane.ControlPlane, address string) *pro
 	for _, name := range []string{"default", "redis-replication"} {
 		require.NoError(t, os.CopyFS(filepath.Join(bundles, name), os.DirFS(filepath.Join(repository, "bundles", name))))
 	}
-	return startACM(t, cp, address, bundles)
+	return startACM(t, cp, address, bundles, flags...)
 }
 
 // tenant is a namespace with four nodes of its own, named <namespace>-0 to -3, and a person with kubectl.

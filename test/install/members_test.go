@@ -27,13 +27,15 @@ func TestMembers(t *testing.T) {
 	options.KwokStages = strings.Replace(membersOnLoopback, `trimPrefix "db-"`, `regexReplaceAll "^.*-"`, 1)
 	options.KwokStages = strings.Replace(options.KwokStages, ".metadata.name }}", `.metadata.name "" }}`, 1)
 	cp := ownCluster(t, options)
-	c, address, bundles := installed(t, cp, "crd", "guards", "default"), freeAddress(t), someBundles(t, "etcd", "redis-replication")
+	c, address, bundles := installed(t, cp, "crd", "guards", "default"), freeAddress(t), someBundles(t, "etcd", "redis", "redis-replication")
 	operator := startOperator(t, cp, "default", address)
 	t.Run("on", func(t *testing.T) {
 		acm := startACM(t, cp, address, bundles)
 		tell(t, cp, c, map[string]func(*tenant){
 			"password": findsThePassword, "advice": saysWhatToWrite, "outside": namesOutsiders, "actions": actsWithoutAgents, "page": followsGuardPage,
 			"selected": asksSelectedPods, "drainable": warnsBeforeADrain, "readme": showsReadmeDrain,
+			"no Sentinels": namesThePolicyThatFits, "Sentinels apart": seesSentinelsOfTheirOwnSet,
+			"healthy trial": func(u *tenant) { healthyTrialCountsNoHold(u, operator) },
 		})
 		require.NotContains(t, operator.log.String()+acm.log.String(), podPassword)
 	})

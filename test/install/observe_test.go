@@ -75,7 +75,7 @@ func observedByLabel(u *tenant, operator *program) {
 	require.NotContains(u, metrics, `workload_guarded{namespace="`+u.ns+`"`)
 
 	for _, edit := range []string{"set image statefulset db main=other", "label statefulset db a=b", "annotate statefulset db a=b"} {
-		require.Contains(u, u.refused(edit+" --as=system:serviceaccount:assent-system:assent-operator"), "the operator changes only the annotation")
+		require.Contains(u, u.refused(edit+" --as=system:serviceaccount:assent-system:assent-operator"), "the operator changes only the annotations")
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 func TestSuspendableBindings(t *testing.T) {
 	objects := build(t, "guards")
 	bindings := each[admissionv1.ValidatingAdmissionPolicyBinding](t, objects, "ValidatingAdmissionPolicyBinding")
-	t.Run("only they go at an uninstall", func(t *testing.T) {
+	t.Run("they go at an uninstall", func(t *testing.T) {
 		for _, o := range objects {
-			suspendable, stays := o.GetLabels()[v1alpha1.LabelSuspendable] != "", o.GetLabels()["assent.dev/stays"] != ""
-			require.NotEqual(t, suspendable, stays, o.GetName())
+			suspendable, stays := o.GetLabels()[v1alpha1.LabelSuspendable] != "", o.GetLabels()[staysLabel] != ""
+			require.False(t, suspendable && stays, o.GetName())
 			require.True(t, stays || len(o.GetFinalizers()) == 0, o.GetName())
 		}
 	})
@@ -26,10 +26,10 @@ func TestSuspendableBindings(t *testing.T) {
 			}
 		}
 	})
-	t.Run("the API server keeps watching each kind of parameter", func(t *testing.T) {
+	t.Run("the API server keeps watching StatefulSets", func(t *testing.T) {
 		stillBound := map[string]bool{}
 		for _, b := range bindings {
-			stillBound[b.Spec.PolicyName] = stillBound[b.Spec.PolicyName] || b.Labels[v1alpha1.LabelSuspendable] == ""
+			stillBound[b.Spec.PolicyName] = stillBound[b.Spec.PolicyName] || b.Labels[staysLabel] != ""
 		}
 		watched := map[string]bool{}
 		for _, p := range each[admissionv1.ValidatingAdmissionPolicy](t, objects, "ValidatingAdmissionPolicy") {
@@ -37,6 +37,6 @@ func TestSuspendableBindings(t *testing.T) {
 				watched[kind.Kind] = watched[kind.Kind] || stillBound[p.Name]
 			}
 		}
-		require.Equal(t, map[string]bool{"StatefulSet": true, "LiStatefulSet": true, "Policy": true}, watched)
+		require.True(t, watched["StatefulSet"], "it would not begin again for a built-in kind")
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
@@ -40,12 +41,14 @@ const (
 // patiently is added to a command, so that its waits do not depend on the machine's speed.
 const patiently = " --wait=90s"
 
-// mixedCluster has 20 applications. Each tenant has one, but singles has six, and monitors are five tenants.
+// mixedCluster has 20 applications. Each tenant has one, but singles has five, and monitors are five tenants.
 type mixedCluster struct {
 	// admin runs the plugin.
 	admin *onCall
 	// These three are Redis. One replica of lagging is behind, and no server of unreachable listens.
 	healthy, lagging, unreachable *tenant
+	// cache is a healthy Redis of two pods that writes nothing to disk.
+	cache *tenant
 	// underPDB is a Prometheus with a member that is behind, and a PDB that lets no pod go. An operator owns the first of monitors.
 	underPDB *tenant
 	monitors []*tenant
@@ -95,7 +98,7 @@ func TestTrial(t *testing.T) {
 
 func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 	m := &mixedCluster{}
-	for _, u := range []**tenant{&m.healthy, &m.lagging, &m.unreachable, &m.underPDB, &m.podsOnly, &m.barePods, &m.refused, &m.guarded, &m.observed, &m.singles} {
+	for _, u := range []**tenant{&m.cache, &m.healthy, &m.lagging, &m.unreachable, &m.underPDB, &m.podsOnly, &m.barePods, &m.refused, &m.guarded, &m.observed, &m.singles} {
 		*u = newTenant()
 	}
 	const redisPort = 6387
@@ -105,6 +108,11 @@ func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 	}
 	m.healthy.redisServers(redisPort)
 	m.lagging.redisServers(redisPort)
+	// With a wrong password the replica cannot follow its primary anymore.
+	wait.NoError(m.lagging.T, "the replica to listen", func() error { return m.lagging.redisCLI(2, redisPort, "config set masterauth wrong") })
+	require.NoError(m.lagging, m.lagging.redisCLI(2, redisPort, "client kill type master"))
+	m.cache.apply(strings.NewReplacer("image: v1", "image: redis", "replicas: 3", "replicas: 2").Replace(redisSet("db", redisPort, "redis")))
+	m.cache.redisCache(redisPort)
 	m.unreachable.kubectl("create secret generic db --from-literal=redis-password=any")
 
 	prometheus := strings.Replace(workload("StatefulSet", "db", "podManagementPolicy: Parallel"), "image: v1", "image: prometheus", 1)
@@ -128,7 +136,7 @@ func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 	m.guarded.apply(strings.Replace(plain, "{name: db}", "{name: db, labels: {assent.dev/policy: default}}", 1))
 	m.observed.apply(m.observed.ownedSet("v1") + "---\n" + m.observed.examplePolicy("Try a policy in Observe mode", "default"))
 	var singles []string
-	for i := range 6 {
+	for i := range 5 {
 		singles = append(singles, strings.Replace(workload("StatefulSet", fmt.Sprint("app", i)), "replicas: 3", "replicas: 1", 1))
 	}
 	m.singles.apply(strings.Join(singles, "---"))
@@ -136,7 +144,8 @@ func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 	for _, u := range slices.Concat([]*tenant{m.healthy, m.lagging, m.unreachable, m.underPDB, m.podsOnly, m.barePods, m.refused}, m.monitors) {
 		u.awaitsReadyPods(3)
 	}
-	m.singles.awaitsReadyPods(6)
+	m.singles.awaitsReadyPods(5)
+	m.cache.awaitsReadyPods(2)
 
 	kubectl, err := m.singles.cp.Binary("kubectl")
 	require.NoError(m.singles, err)
@@ -151,7 +160,7 @@ func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 // in is the same cluster for a subtest.
 func (m *mixedCluster) in(t *testing.T) *mixedCluster {
 	next := *m
-	for _, u := range []**tenant{&next.healthy, &next.lagging, &next.unreachable, &next.underPDB, &next.podsOnly, &next.guarded, &next.observed} {
+	for _, u := range []**tenant{&next.cache, &next.healthy, &next.lagging, &next.unreachable, &next.underPDB, &next.podsOnly, &next.guarded, &next.observed} {
 		*u = (*u).in(t)
 	}
 	next.monitors = nil
@@ -165,6 +174,28 @@ func (m *mixedCluster) in(t *testing.T) *mixedCluster {
 func (u *tenant) awaitsReadyPods(n int) {
 	u.Helper()
 	u.awaits(fmt.Sprintf(`(?m)(^pod \S+ \S+ ready\n){%d}`, n))
+}
+
+func (u *tenant) redisCLI(index, port int, command string) error {
+	args := append([]string{"-e", "-h", fmt.Sprint(u.memberNet(), index), "-p", fmt.Sprint(port), "-a", podPassword}, strings.Fields(command)...)
+	if out, err := exec.Command("redis-cli", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w", out, err)
+	}
+	return nil
+}
+
+// redisCache starts a primary and a replica without persistence.
+func (u *tenant) redisCache(port int) {
+	for i := range 2 {
+		ip := fmt.Sprint(u.memberNet(), i)
+		args := []string{"--bind", ip, "--bind-source-addr", ip, "--port", fmt.Sprint(port), "--requirepass", podPassword, "--masterauth", podPassword,
+			"--save", "", "--repl-diskless-sync-delay", "0"}
+		if i > 0 {
+			args = append(args, "--replicaof", u.memberNet()+"0", fmt.Sprint(port))
+		}
+		u.serves("redis-server", args...)
+	}
+	u.kubectl("create secret generic db", "--from-literal=redis-password="+podPassword)
 }
 
 // servesPrometheus answers at the addresses of db's pods. The pod that is behind still replays its log.
@@ -206,9 +237,9 @@ func workloadMetadata(tenants []*tenant) []string {
 
 // trialRow is one application in the report's JSON.
 type trialRow struct {
-	Namespace, Members string
-	Steps              struct{ Seen, Approved, Held, NoFacts, HeldByPDB, NotJudged int }
-	Example            struct{ Reason struct{ Code string } }
+	Namespace, Members, NextDrain string
+	Steps                         struct{ Seen, Approved, Held, NoFacts, HeldByPDB, NotJudged int }
+	Example                       struct{ Reason struct{ Code string } }
 }
 
 // report has the rows by namespace.
@@ -230,7 +261,7 @@ func (m *mixedCluster) awaitsMembers() {
 	m.admin.Helper()
 	wait.Value(m.admin.T, "the ACM to see the members", m.report, func(rows map[string]trialRow) bool {
 		unseen := func(u *tenant) bool { return rows[u.ns].Members != "Seen" }
-		return !slices.ContainsFunc(append([]*tenant{m.healthy, m.lagging, m.underPDB}, m.monitors...), unseen) &&
+		return !slices.ContainsFunc(append([]*tenant{m.cache, m.healthy, m.lagging, m.underPDB}, m.monitors...), unseen) &&
 			rows[m.unreachable.ns].Members == "NotSeen" && rows[m.podsOnly.ns].Members == "NotAsked"
 	})
 }
@@ -254,24 +285,47 @@ func (m *mixedCluster) starts() {
 	a := m.admin
 	m.observed.prints("get policy orders", "True") // the operator's webhook reaches the ACM
 	a.does(printTrial, done)
-	a.does("grep -c '^kind: Policy' trial.yaml; grep -c '^kind:' trial.yaml; kubectl get policies.assent.dev -A -o name | wc -l", done, "^12\n12\n1\n")
+	a.does("grep -c '^kind: Policy' trial.yaml; grep -c '^kind:' trial.yaml; kubectl get policies.assent.dev -A -o name | wc -l", done, "^13\n13\n1\n")
 
 	a.says("kubectl assent guard --all --observe --dry-run -n "+m.refused.ns, failed, "db failed: creating Policy db-guard")
+	begun := time.Now()
 	a.does(startTrial+patiently, failed, m.refused.ns+"/db failed: ", m.monitors[4].ns+"/db is in the trial: Policy db-guard extends prometheus",
 		m.guarded.ns+"/db is left alone: it has policy default", m.observed.ns+"/db is left alone: it has policy orders",
-		"Replicated applications: 14. Single pods, which are left alone: 6", "1 of the applications above failed")
+		"Replicated applications: 15. Single pods, which are left alone: 5", "1 of the applications above failed")
 	a.does("kubectl assent guard --all --observe --wait=0 -n "+m.healthy.ns, done, "db is in the trial already")
-	m.awaitsMembers()
+	m.awaitsForecasts()
+	a.Logf("the report is complete %.0f s after the trial's start", time.Since(begun).Seconds())
+	a.does(reportTrial, done, m.cache.ns+`/db +denied +seen +0 `, m.cache.ns+"/db: db-0: guard.not_on_disk", `would wait, and 1 would be denied\.`)
 	require.NotContains(a, m.healthy.kubectl("get statefulset db -o yaml"), "assent.dev")
+
+	a.does("kubectl assent status -A", done, m.cache.ns+`/db .* no, if enforced +under mode Enforce, a drain would be denied`, m.healthy.ns+`/db .* yes, if enforced`)
+	require.Empty(a, m.unreachable.kubectl("get lss db -o jsonpath={.status.cause}"), "an observed set is never stuck")
+	a.does("kubectl assent why db -n "+m.unreachable.ns, done, "cannot see 3 of 3", "is not held")
+}
+
+// forecasts are what the report should say about the next drain of each application that the trial could enforce.
+func (m *mixedCluster) forecasts() map[*tenant]string {
+	all := map[*tenant]string{m.healthy: "Passes", m.lagging: "Waits", m.unreachable: "Waits", m.underPDB: "Waits", m.cache: "Denied"}
+	for _, u := range m.monitors {
+		all[u] = "Passes"
+	}
+	return all
+}
+
+func (m *mixedCluster) awaitsForecasts() {
+	m.admin.Helper()
+	m.awaitsMembers()
+	wait.Value(m.admin.T, "the previews of all pods", m.report, func(rows map[string]trialRow) bool {
+		for u, want := range m.forecasts() {
+			if rows[u.ns].NextDrain != want {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 func (m *mixedCluster) takesSteps() {
-	// With a wrong password the replica cannot follow its primary anymore.
-	for _, command := range []string{"config set masterauth wrong", "client kill type master"} {
-		args := append([]string{"-h", m.lagging.memberNet() + "2", "-p", "6387", "-a", podPassword}, strings.Fields(command)...)
-		out, err := exec.Command("redis-cli", args...).CombinedOutput()
-		require.NoError(m.lagging, err, string(out))
-	}
 	require.NoError(m.podsOnly, m.podsOnly.evict("db-1", "All"))
 	m.podsOnly.kubectl("delete pod db-1 --dry-run=server")
 
@@ -295,29 +349,39 @@ func (m *mixedCluster) takesStepWithoutACM() map[string]trialRow {
 
 func (m *mixedCluster) reportsTheSame(counted map[string]trialRow) {
 	a := m.admin
-	m.awaitsMembers()
+	m.awaitsForecasts()
 	rows := m.report()
-	require.Len(a, rows, 12, "all replicated applications but the refused and the guarded one")
+	require.Len(a, rows, 13, "all replicated applications but the refused and the guarded one")
 	for namespace, row := range rows {
 		require.Equal(a, counted[namespace].Steps, row.Steps, namespace)
 	}
 	require.Zero(a, rows[m.podsOnly.ns].Steps.Seen, "dry runs are no steps")
 	a.does(reportTrial, done,
-		m.lagging.ns+`/db +seen +\d+ +[1-9]\d* .* of db-1: caught_up.lagging: not caught up: db-2`,
-		m.unreachable.ns+`/db +not seen +\d+ +0 +[1-9]\d* +0 `, m.unreachable.ns+"/db: the ACM cannot see 3 of 3 members",
-		m.underPDB.ns+`/db +seen +1 +0 +0 +1 +0 `, m.monitors[0].ns+`/db +seen +1 +0 +0 +0 +1 `, m.podsOnly.ns+`/db +not asked +0 `,
-		"The ACM sees the members of 8 of 12 applications")
+		m.lagging.ns+`/db +waits +seen +\d+ +[1-9]\d* .* of db-1: caught_up.lagging: not caught up: db-2`,
+		m.unreachable.ns+`/db +waits +not seen +\d+ +0 +[1-9]\d* +0 `, m.unreachable.ns+"/db: the ACM cannot see 3 of 3 members",
+		m.underPDB.ns+`/db +waits +seen +1 +0 +0 +1 +0 `, m.monitors[0].ns+`/db +passes +seen +1 +0 +0 +0 +1 `, m.podsOnly.ns+`/db +\w+ +not asked +0 `,
+		"The ACM sees the members of 9 of 13 applications")
 	a.does("kubectl assent status --trial -n "+m.lagging.ns, done, "1 of 1 application")
 }
 
 func (m *mixedCluster) enforces() {
 	a := m.admin
 	a.does(printEnforce, done)
-	a.does("grep -c 'mode: Enforce' trial.yaml; grep -c 'mode: Observe' trial.yaml; kubectl apply --dry-run=server -f trial.yaml", done, "^8\n3\n")
+	a.does("grep -c 'mode: Enforce' trial.yaml; grep -c 'mode: Observe' trial.yaml; kubectl apply --dry-run=server -f trial.yaml", done, "^8\n4\n")
 
-	a.does(enforceTrial+patiently, done, m.lagging.ns+"/db is enforced", m.unreachable.ns+"/db stays in the trial: the ACM cannot see 3 of 3",
-		m.podsOnly.ns+"/db stays in the trial: its policy looks at pods only", m.observed.ns+"/db is left alone", "Enforced: 8. Still observed: 4")
+	said := a.does(enforceTrial+patiently, done, m.cache.ns+"/db stays in the trial: a drain of db-0 would be held for good", m.lagging.ns+"/db is enforced", m.unreachable.ns+"/db stays in the trial: the ACM cannot see 3 of 3",
+		m.podsOnly.ns+"/db stays in the trial: its policy looks at pods only", m.observed.ns+"/db is left alone", "Enforced: 8. Still observed: 5")
 	require.ErrorContains(a, m.lagging.evict("db-1", "All"), "db-1")
+	for u, forecast := range m.forecasts() {
+		if forecast == "Passes" {
+			for pod := range u.pods() {
+				u.awaitsAnswer(pod, "<nil>")
+			}
+		}
+	}
+	m.lagging.awaitsAnswer("db-1", "caught_up.lagging")
+	m.enforcesCache(said)
+	m.isAsWithTheLabel(m.healthy)
 	m.healthy.awaitsHold(statefulSetController, "db-2")
 	m.healthy.kubectl("delete pod db-2 --dry-run=server")
 	require.NoError(a, m.unreachable.evict("db-1", "All"))
@@ -329,6 +393,28 @@ func (m *mixedCluster) enforces() {
 	m.underPDB.kubectl(`patch policy db-guard --type=merge -p {"spec":{"mode":"Observe"}}`)
 	a.does(enforceTrial+patiently, done, m.underPDB.ns+"/.* is left alone: its team has chosen mode Observe", "Enforced: 0")
 	a.does("kubectl assent guard --all --observe --wait=0 -n "+m.lagging.ns, done, "db is left alone: it has policy db-guard")
+}
+
+// enforcesCache shows that the report was right about the cache, and that the Policy which guard has printed mends that.
+func (m *mixedCluster) enforcesCache(said string) {
+	u := m.cache
+	m.admin.does("kubectl assent guard db --wait=90s -n "+u.ns, done, "Warning: under mode Enforce, drains of db are denied")
+	u.awaitsAnswer("db-0", "guard.not_on_disk")
+	printed := strings.Split(said, "---\n")
+	require.Len(u, printed, 3)
+	u.apply(printed[1])
+	wait.Value(u.T, "the cache's drain to pass", m.report, func(rows map[string]trialRow) bool { return rows[u.ns].NextDrain == "Passes" })
+	m.admin.does("kubectl assent guard --all --wait=90s -n "+u.ns, done, "db is enforced")
+	u.awaitsAnswer("db-0", "<nil>")
+
+	m.admin.does("kubectl assent guard db --off -n "+u.ns, done, "db is not guarded", "Policy db-guard stays, without its targets")
+	u.awaits("2 pods, 0 sets")
+}
+
+func (m *mixedCluster) isAsWithTheLabel(u *tenant) {
+	u.prints("get pdb db-eviction-guard -o jsonpath={.spec.maxUnavailable}", "1")
+	m.admin.says("kubectl assent status db -n "+u.ns, done, `db-0 +Available +primary`)
+	m.admin.does("kubectl assent guard db --off --dry-run -n "+u.ns, done, "db is not guarded", "Policy db-guard is deleted")
 }
 
 func (m *mixedCluster) ends() {

@@ -242,3 +242,38 @@ harbor-valkey:
         image: goharbor/valkey-photon:v2.15.0
         readinessProbe: {tcpSocket: {port: 6379}}
         volumeMounts: [{name: data, mountPath: /var/lib/redis}]
+
+# A RedisReplication of OT's redis-operator, with its exporter. Only the exporter declares a port.
+ot-replication:
+  metadata: {labels: {app: db, redis_setup_type: replication, role: replication}}
+  spec:
+    containers:
+      - name: db
+        image: quay.io/opstree/redis:v7.0.15
+        env:
+          - {name: PERSISTENCE_ENABLED, value: "true"}
+          - {name: REDIS_ADDR, value: "redis://localhost:6379"}
+          - &ot-password {name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: db, key: redis-password}}}
+          - {name: REDIS_PORT, value: "6379"}
+          - {name: SERVER_MODE, value: replication}
+          - {name: SETUP_MODE, value: replication}
+        volumeMounts: [{name: data, mountPath: /data}]
+      - name: redis-exporter
+        image: quay.io/opstree/redis-exporter:v1.44.0
+        ports: [{name: redis-exporter, containerPort: 9121}]
+
+# Its RedisSentinel.
+ot-sentinel:
+  metadata: {labels: {app: db-sentinel, redis_setup_type: sentinel, role: sentinel}}
+  spec:
+    containers:
+      - name: db-sentinel
+        image: quay.io/opstree/redis-sentinel:v7.0.15
+        env:
+          - {name: MASTER_GROUP_NAME, value: myMaster}
+          - {name: PORT, value: "6379"}
+          - {name: REDIS_ADDR, value: "redis://localhost:26379"}
+          - *ot-password
+          - {name: SENTINEL_PORT, value: "26379"}
+          - {name: SERVER_MODE, value: sentinel}
+          - {name: SETUP_MODE, value: sentinel}

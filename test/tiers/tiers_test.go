@@ -105,6 +105,16 @@ func TestHelp(t *testing.T) {
 	})
 }
 
+func TestAnotherSystemGetsOneSentence(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "uname"), []byte("#!/bin/sh\necho Darwin\n"), 0o755))
+	cmd := exec.CommandContext(t.Context(), "make", "--no-print-directory", "-C", root, "demo")
+	cmd.Env = append(os.Environ(), "PATH="+dir+string(os.PathListSeparator)+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	require.Error(t, err)
+	require.Regexp(t, `^.*make demo needs Linux, so run it in a Linux VM.*\n$`, string(out))
+}
+
 func TestParts(t *testing.T) {
 	suites, all := suitesByTarget(t), rules(t)
 	t.Run("run every suite", func(t *testing.T) {

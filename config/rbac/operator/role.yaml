@@ -285,6 +285,7 @@ rules:
   - create
   - delete
   - get
+  - list
   - patch
 - apiGroups:
   - rbac.authorization.k8s.io

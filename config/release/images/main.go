@@ -12,7 +12,7 @@ import (
 )
 
 const usage = `usage: images [flags] NAME...
-packs DIR/linux-*/NAME into DIR/NAME.tar, one image for all architectures`
+packs DIR/linux-*/NAME into DIR/NAME.tar, one image for all architectures, and writes the overlay DIR/install`
 
 type options struct {
 	dir, repository, tag, version string
@@ -50,6 +50,9 @@ func run(o options, out io.Writer) error {
 	if o.release && o.version == "" {
 		return errors.New("--release needs a version, as in --version 1.2.3")
 	}
+	if o.push && o.repository == unownedRepository {
+		return errors.New("name the registry to push to, as in REPOSITORY=registry.example.com/assent")
+	}
 	if err := checkDownloadURL(o.downloadURL); err != nil {
 		return err
 	}
@@ -77,9 +80,13 @@ func run(o options, out io.Writer) error {
 			return err
 		}
 	}
-	if !o.push {
+	if o.push { // only now, so that nothing is published of a release that could not be written
+		if err := pushArtifacts(artifacts, out); err != nil {
+			return err
+		}
+	}
+	if o.release { // it has install.yaml
 		return nil
 	}
-	// Last, so that nothing is published of a release that could not be written.
-	return pushArtifacts(artifacts, out)
+	return writeOverlay(o, images)
 }

@@ -15,6 +15,8 @@ const (
 	oldestVersion = "1.33.0"
 	// resourcePolicy is the annotation with which `helm uninstall` leaves an object alone.
 	resourcePolicy = "helm.sh/resource-policy"
+	// staysLabel marks what an uninstall spares.
+	staysLabel = "assent.dev/stays"
 )
 
 // Helm compares kubeVersion as a semantic version. Without -0, a cluster of version 1.34.1-gke.1 would be refused.
@@ -56,9 +58,8 @@ const fromNodes = "  ingress:\n{{- if .Values.hostNetwork }}\n  - ports: [{port:
 func renderChart(root string, o Options) (files, error) {
 	f := files{"Chart.yaml": fmt.Sprintf(chartFile, o.plainVersion(), o.Version)}
 	var deployments []*object
-	// The CRDs are templates, since Helm never upgrades those in crds/. They outlive the release, and so do the admission policies
-	// that need no operator.
-	for layer, kept := range map[string]bool{"crd": true, "guards": true, "default": false} {
+	// The CRDs are templates, since Helm never upgrades those in crds/. They outlive the release, as does all with staysLabel.
+	for _, layer := range []string{"crd", "guards", "default"} {
 		objects, err := overlay{Options: o, layer: layer, namespace: someNamespace}.buildObjects(root)
 		if err != nil {
 			return nil, err
@@ -72,7 +73,7 @@ func renderChart(root string, o Options) (files, error) {
 			case each.GetKind() == "Deployment":
 				deployments = append(deployments, each)
 				err = f.addObject("deployments", each)
-			case kept && !isSuspendable(each):
+			case each.GetLabels()[staysLabel] != "":
 				err = unstructured.SetNestedField(each.Object, "keep", "metadata", "annotations", resourcePolicy)
 				err = errors.Join(err, f.addObject("templates", each))
 			default:

@@ -74,8 +74,8 @@ console: {enabled: true}`))
 		require.NotNil(t, operator.Template.Spec.Volumes[0].EmptyDir)
 		require.Equal(t, "/more", operatorContainer.VolumeMounts[0].MountPath)
 
-		require.Equal(t, map[string]string{"pool": "shared"}, operator.Template.Spec.NodeSelector)
-		require.Equal(t, map[string]string{"zone": "own"}, acm.Template.Spec.NodeSelector)
+		require.Equal(t, map[string]string{"pool": "shared", corev1.LabelOSStable: "linux"}, operator.Template.Spec.NodeSelector)
+		require.Equal(t, map[string]string{"zone": "own", corev1.LabelOSStable: "linux"}, acm.Template.Spec.NodeSelector)
 		require.Equal(t, "shared", acm.Template.Spec.Tolerations[0].Key)
 
 		require.EqualValues(t, 1000660000, *acm.Template.Spec.SecurityContext.RunAsUser)

@@ -30,7 +30,7 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	c.requireWorks("assent-system", "")
 
 	// Deleting it all again and again takes no kind, also once the API server has heard that the other guards are gone.
-	const deleteAll = `kubectl delete -k "$REPO//config/all?ref=$REF"`
+	const deleteAll = `kubectl delete -k "$REPO//config/overlays/loaded?ref=$REF"`
 	c.awaitRefused(deleteAll, "deleting this CRD deletes all its objects")
 	c.awaitAllowed("kubectl delete revisions --all --dry-run=server")
 	c.awaitRefused(deleteAll, "deleting this CRD deletes all its objects")
@@ -55,15 +55,15 @@ func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
 		c.must("kubectl get validatingadmissionpolicybindings -o jsonpath='{range .items[*]}{.spec.policyName}{\"\\n\"}{end}' | sort -u"),
 		"every policy is bound, and every binding finds its policy")
 
-	const guards = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name -l '!assent.dev/suspendable' | grep -v break-glass" // that one goes with its webhook
-	before := c.must(guards)
+	const guards = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name"
+	staying := c.must(guards + " -l assent.dev/stays")
 	c.requireHoldsNewSet("before")
 	c.must(strings.Replace(switchOffPage(t, "Uninstall with kubectl"), "config/all", "assent", 1))
 	c.requireLeavesToKubernetes("before")
 	require.Equal(t, "Active", c.must("kubectl get namespace platform -o jsonpath={.status.phase}"), "others may have workloads there")
 	c.must(switchOffPage(t, "Clean up after an uninstall"))
 	require.Empty(t, c.must("kubectl get deployments,mutatingwebhookconfigurations,validatingwebhookconfigurations -A -o name"))
-	require.Equal(t, before, c.must(guards))
+	require.Equal(t, staying, c.must(guards))
 	c.must("kubectl get lss prometheus")
 
 	c.must("kubectl apply --server-side -k assent")

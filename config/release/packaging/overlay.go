@@ -11,10 +11,15 @@ import (
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
+	"sigs.k8s.io/kustomize/kyaml/resid"
 	"sigs.k8s.io/yaml"
 )
 
-const versionLabel = "app.kubernetes.io/version"
+const (
+	versionLabel = "app.kubernetes.io/version"
+	// unownedRepository is for images that are loaded onto the nodes. A pull would run whatever Docker Hub has under that name.
+	unownedRepository = "assent"
+)
 
 type object = unstructured.Unstructured
 
@@ -52,6 +57,12 @@ func (o overlay) buildObjects(root string) ([]*object, error) {
 	}
 	for _, binary := range []string{"operator", "acm"} {
 		k.Images = append(k.Images, types.Image{Name: "assent/" + binary, NewName: o.Repository + "/" + binary, NewTag: o.Tag})
+	}
+	if o.Repository == unownedRepository {
+		k.Patches = []types.Patch{{
+			Target: &types.Selector{ResId: resid.ResId{Gvk: resid.Gvk{Kind: "Deployment"}}},
+			Patch:  "- {op: add, path: /spec/template/spec/containers/0/imagePullPolicy, value: Never}",
+		}}
 	}
 	text, err := yaml.Marshal(k)
 	if err != nil {

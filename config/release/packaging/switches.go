@@ -49,7 +49,7 @@ var switchTemplates = strings.NewReplacer(
 	"expression: '''Refuse'''\n", `expression: {{ (.Values.eviction).unanswered | default "Refuse" | squote | toJson }}`+"\n",
 )
 
-// isSuspendable reports whether the object is a binding that holds pods for the operator. Those go with the release.
+// isSuspendable reports whether the object is a binding that holds pods for the operator.
 func isSuspendable(o *object) bool { return o.GetLabels()["assent.dev/suspendable"] != "" }
 
 // markSwitches puts placeholders into the fields that the values change.

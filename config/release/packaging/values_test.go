@@ -132,12 +132,13 @@ operator: {priorityClassName: "", topologySpreadConstraints: [], resources: {lim
 		require.Equal(t, "2", acm.Containers[0].Resources.Limits.Cpu().String())
 		require.Equal(t, "200m", acm.Containers[0].Resources.Requests.Cpu().String())
 		require.Contains(t, acm.Containers[0].Env, corev1.EnvVar{Name: "GOMEMLIMIT", Value: "937MiB"})
-		require.Equal(t, map[string]string{"pool": "no", "text": "a\nb: {{ c }}"}, acm.NodeSelector)
+		require.Equal(t, map[string]string{"pool": "no", "text": "a\nb: {{ c }}", corev1.LabelOSStable: "linux"}, acm.NodeSelector)
 		require.EqualValues(t, 10000000, *acm.Tolerations[0].TolerationSeconds)
 		require.Equal(t, "rack", acm.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].TopologyKey)
 		require.Equal(t, "high", acm.PriorityClassName)
 		require.Equal(t, "zone", acm.TopologySpreadConstraints[0].TopologyKey)
-		for _, none := range []any{operator.PriorityClassName, operator.TopologySpreadConstraints, operator.NodeSelector, operator.Containers[0].Resources.Limits} {
+		require.Equal(t, map[string]string{corev1.LabelOSStable: "linux"}, operator.NodeSelector)
+		for _, none := range []any{operator.PriorityClassName, operator.TopologySpreadConstraints, operator.Containers[0].Resources.Limits} {
 			require.Empty(t, none)
 		}
 	})

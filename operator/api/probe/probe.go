@@ -41,6 +41,22 @@ func (create DryRun) EvictionRefusal(ctx context.Context, namespace, pod string)
 	return create.sendProbe(ctx, namespace, pod, kindEviction, evictionAnswer)
 }
 
+// OperatorIsDown reports whether no replica of the operator answers: no webhook then fills in an Inspection's status. It asks twice,
+// since a single call may get lost.
+func (create DryRun) OperatorIsDown(ctx context.Context, namespace, set string) (bool, error) {
+	for range 2 {
+		inspection := &v1alpha1.Inspection{
+			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: set},
+			// Without a pod, the operator answers by itself, and does not wait for an ACM.
+			Spec: v1alpha1.InspectionSpec{Call: v1alpha1.InspectExplain, Set: set},
+		}
+		if err := create(ctx, inspection); err != nil || inspection.Status.Result != "" {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
 // sendProbe creates an Inspection with the probe's label as a dry run. It returns the API server's refusal from the expected text on,
 // or "" if the probe passes. Any other failure is an error.
 func (create DryRun) sendProbe(ctx context.Context, namespace, name, kind, expected string) (string, error) {

@@ -46,6 +46,9 @@ const (
 	// "pod: code: text". Unknown when the ACM does not answer (`NoAnswer`) or has no Preview (`NoPreview`). It is updated only while
 	// the application is idle.
 	ConditionDrainable = "Drainable"
+	// ConditionDrainableIfEnforced on a set whose Policy has mode Observe: what Drainable would be under mode Enforce, from a preview
+	// of every pod each minute. It has one more reason: `Denied`, when a pod's drain would wait until a person decides. Else absent.
+	ConditionDrainableIfEnforced = "DrainableIfEnforced"
 	// ConditionComplete on an Operation: True when all instances have ended. Else the reason is the Operation's state.
 	ConditionComplete = "Complete"
 	// ConditionAvailable on a StatefulPod: True when the Pod is available. Else `Unavailable`, or `Crashes` when a container does not

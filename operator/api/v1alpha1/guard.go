@@ -49,6 +49,9 @@ const (
 	// AnnotationObserved on a StatefulSet: this annotation names its Policy under mode Observe, since admission policies cannot read the
 	// Policy. It counts only while it equals the label.
 	AnnotationObserved = "assent.dev/observed"
+	// AnnotationUnansweredByPDB on a StatefulSet: this annotation names its Policy while that has eviction.unanswered: PDB. The operator
+	// writes it, since admission policies cannot read the Policy. It counts only while it equals the label.
+	AnnotationUnansweredByPDB = "assent.dev/unanswered-by-pdb"
 )
 
 // Hold is how the admission policy assent-guarded-pods recognizes a guarded Pod.

@@ -21,6 +21,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 const systemNamespace = "assent-system"
@@ -142,4 +144,9 @@ func (w *warningLog) seenSoFar() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.seen)
+}
+
+// newSnapshot returns the reader for one report.
+func (c connection) newSnapshot() *snapshot.Cluster {
+	return &snapshot.Cluster{Client: c, Probes: kube.Probes(c)}
 }

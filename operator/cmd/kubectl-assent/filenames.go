@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"assent.dev/assent/operator/internal/plugin/change"
 )
@@ -45,7 +44,7 @@ func (f filenames) readSets(ctx context.Context, stdin io.Reader) ([]*unstructur
 }
 
 // readObjects returns the objects of the given kinds from all files, in order.
-func (f filenames) readObjects(ctx context.Context, stdin io.Reader, kinds []schema.GroupVersionKind) (all []*unstructured.Unstructured, err error) {
+func (f filenames) readObjects(ctx context.Context, stdin io.Reader, kinds change.KindFilter) (all []*unstructured.Unstructured, err error) {
 	for _, name := range f.names {
 		files, err := f.expandName(name)
 		if err != nil {
@@ -93,7 +92,7 @@ func isURL(name string) bool {
 	return strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://")
 }
 
-func readManifests(ctx context.Context, name string, stdin io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
+func readManifests(ctx context.Context, name string, stdin io.Reader, kinds change.KindFilter) ([]*unstructured.Unstructured, error) {
 	switch {
 	case name == "-":
 		return change.Manifests(stdin, kinds)
@@ -108,7 +107,7 @@ func readManifests(ctx context.Context, name string, stdin io.Reader, kinds []sc
 	return change.Manifests(file, kinds)
 }
 
-func downloadManifests(ctx context.Context, url string, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
+func downloadManifests(ctx context.Context, url string, kinds change.KindFilter) ([]*unstructured.Unstructured, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err

@@ -40,7 +40,7 @@ func (p *plugin) guardCommand() *cobra.Command {
 		Long: "Protect a StatefulSet or other pods with a policy, without restarting them.\n" +
 			"Without --policy, guard uses the policy that scan suggests, and also guards the other sets of the same application.\n" +
 			"With -A or --all, --observe starts a trial for every replicated application, and --off ends it. " +
-			"Without --observe or --off, guard enforces the trial for each application whose members the ACM sees.",
+			"Without --observe or --off, guard enforces the trial for each application whose members the ACM sees, and whose drains it would not deny.",
 		Example: "  kubectl assent guard db\n  kubectl assent guard db --print\n  kubectl assent guard db --observe\n  kubectl assent guard db --policy etcd\n  kubectl assent guard db --off\n" +
 			"  kubectl assent guard db --at-once Zone\n" +
 			"  kubectl assent guard -A --observe\n  kubectl assent guard -A\n  kubectl assent guard -A --off",
@@ -246,7 +246,7 @@ func (g *guardRun) printFirstFacts(cmd *cobra.Command, applications []scan.Appli
 	defer acm.Close()
 	for i := range applications {
 		a := &applications[i]
-		r := &report.Reporter{Cluster: &snapshot.Cluster{Client: g.conn}, ACM: acm, Namespace: a.Namespace, Shell: g.userShell(cmd), Now: g.clock.Now()}
+		r := &report.Reporter{Cluster: g.conn.newSnapshot(), ACM: acm, Namespace: a.Namespace, Shell: g.userShell(cmd), Now: g.clock.Now()}
 		extendsKnownSystem := a.Plan.Create != nil && a.System != ""
 		asksMembers := systems.Named(a.Plan.Policy) != nil || extendsKnownSystem
 		newGuard := report.NewGuard{Sets: a.Names(), Policy: a.Plan.Policy, AsksMembers: asksMembers, AtOnce: a.Plan.AtOnce}

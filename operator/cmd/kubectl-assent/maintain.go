@@ -17,7 +17,6 @@ import (
 	"assent.dev/assent/operator/internal/plugin/maintain"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/screen"
-	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // maintainFlags holds the flags of the maintain command.
@@ -165,7 +164,7 @@ func (p *plugin) printForecast(cmd *cobra.Command, conn connection, m *maintainF
 		return err
 	}
 	defer acm.Close()
-	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: conn}, Reviews: conn, ACM: acm, Namespace: conn.namespace, Shell: p.userShell(cmd), Now: p.clock.Now()}
+	r := &report.Reporter{Cluster: conn.newSnapshot(), Reviews: conn, ACM: acm, Namespace: conn.namespace, Shell: p.userShell(cmd), Now: p.clock.Now()}
 	sets, err := r.SetsOfAllNamespaces(cmd.Context(), r.Namespace)
 	if err != nil {
 		return err

@@ -11,10 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/screen"
-	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 var formats = []string{"table", "wide", "json", "yaml"}
@@ -51,8 +49,7 @@ func (p *plugin) withReport(cmd *cobra.Command, run func(ctx context.Context, r 
 		}
 		defer acm.Close()
 		r.newReporter = func() *report.Reporter {
-			cluster := &snapshot.Cluster{Client: r.conn, Probes: kube.Probes(r.conn)}
-			return &report.Reporter{Cluster: cluster, Reviews: r.conn, ACM: acm, Namespace: r.conn.namespace, Shell: p.userShell(cmd), Now: p.clock.Now()}
+			return &report.Reporter{Cluster: r.conn.newSnapshot(), Reviews: r.conn, ACM: acm, Namespace: r.conn.namespace, Shell: p.userShell(cmd), Now: p.clock.Now()}
 		}
 		return run(cmd.Context(), r, args)
 	}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
 	"assent.dev/assent/operator/internal/plugin/screen"
@@ -72,18 +73,20 @@ func (p *plugin) readScanInput(ctx context.Context, from filenames, allNamespace
 		if err != nil {
 			return scan.Input{}, err
 		}
-		return scan.Read(ctx, conn, conn.namespace, allNamespaces)
+		return scan.Read(ctx, conn, kube.Probes(conn), conn.namespace, allNamespaces)
 	}
-	manifests, err := from.readObjects(ctx, p.in, slices.Collect(maps.Keys(scan.Kinds)))
+	manifests, err := from.readObjects(ctx, p.in, scan.ReadsKind)
 	if err != nil {
 		return scan.Input{}, err
-	}
-	if !slices.ContainsFunc(manifests, func(m *unstructured.Unstructured) bool { return m.GetKind() == "StatefulSet" }) {
-		return scan.Input{}, fmt.Errorf("-f %s: has no StatefulSet; give what helm template or kustomize build prints", strings.Join(from.names, ","))
 	}
 	namespace, _, err := p.loadKubeconfig().Namespace()
 	if err != nil { // files need no kubeconfig
 		namespace = "default"
 	}
-	return scan.FromManifests(lastOfEach(manifests, namespace), namespace)
+	in, err := scan.FromManifests(lastOfEach(manifests, namespace), namespace)
+	hasStatefulSet := slices.ContainsFunc(manifests, func(m *unstructured.Unstructured) bool { return m.GroupVersionKind() == guard.StatefulSetKind })
+	if err == nil && !hasStatefulSet && len(in.CustomResources) == 0 {
+		return in, fmt.Errorf("-f %s: has no StatefulSet; give what helm template or kustomize build prints", strings.Join(from.names, ","))
+	}
+	return in, err
 }

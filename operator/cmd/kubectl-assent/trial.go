@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -21,7 +20,6 @@ import (
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
 	"assent.dev/assent/operator/internal/plugin/screen"
-	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // trialPoll is the interval between two checks of whether the operator has applied an edit.
@@ -103,7 +101,7 @@ func (t *trialRun) guardCommandLine(flags ...string) string {
 }
 
 func (t *trialRun) readReport(ctx context.Context) (*report.Trial, error) {
-	r := &report.Reporter{Cluster: &snapshot.Cluster{Client: t.conn}, ACM: t.acmClient, Namespace: t.conn.namespace, Shell: t.userShell(t.cmd), Now: t.clock.Now()}
+	r := &report.Reporter{Cluster: t.conn.newSnapshot(), ACM: t.acmClient, Namespace: t.conn.namespace, Shell: t.userShell(t.cmd), Now: t.clock.Now()}
 	if t.allNamespaces {
 		r.Namespace = ""
 	}
@@ -116,7 +114,7 @@ func (t *trialRun) scanApplications(ctx context.Context) (scan.Input, []scan.App
 	if err != nil {
 		return scan.Input{}, nil, err
 	}
-	in, err := scan.Read(ctx, t.conn, t.conn.namespace, t.allNamespaces)
+	in, err := scan.Read(ctx, t.conn, nil, t.conn.namespace, t.allNamespaces)
 	if err != nil {
 		return scan.Input{}, nil, err
 	}
@@ -186,83 +184,8 @@ func (t *trialRun) printNextSteps(ctx context.Context) {
 			whatIsHeld = "The ACM has a floor, so that floor, the cap and an outage of Assent hold steps. The trial holds nothing else"
 		}
 	}
-	t.printLine("%s, and no pod restarts.\n  To see what would be held: %s\n  To enforce the trial: %s\n  To end it: %s",
+	t.printLine("%s, and no pod restarts.\n  To see within a minute which drains would wait or be denied: %s\n  To enforce the trial: %s\n  To end it: %s",
 		whatIsHeld, t.commandLine("status", nil, "--trial"), t.guardCommandLine(), t.guardCommandLine("--off"))
-}
-
-// enforceTrial switches to mode Enforce each Policy of the trial whose members the ACM sees, or prints the Policies as they would be.
-func (t *trialRun) enforceTrial(ctx context.Context) error {
-	trial, err := t.readReport(ctx)
-	if err != nil {
-		return err
-	}
-	if t.print && len(change.TrialManifests(trial.Policies)) == 0 {
-		return fmt.Errorf("the cluster has no Policy of a trial here, so nothing is printed; apply the output of: %s", t.guardCommandLine("--observe", "--print"))
-	}
-	permanentHolds, err := t.readPermanentHolds(ctx)
-	if err != nil {
-		return err
-	}
-	var changed []changedSets
-	observed := 0
-	for i := range trial.Policies {
-		p := &trial.Policies[i]
-		if p.Spec.Mode != v1alpha1.PolicyObserve {
-			continue
-		}
-		observed++
-		name, sets := applicationsOf(trial, p)
-		hold := permanentHolds[client.ObjectKeyFromObject(p)]
-		why := change.WhyNotEnforced(trial, p, hold)
-		if why == "" && hold != nil && change.InTrial(p) {
-			t.printLine("Warning: %s/%s: %s", p.Namespace, name, hold.Text)
-		}
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case !change.InTrial(p):
-			t.printResult(p.Namespace, name, "is left alone: its team has chosen mode Observe. To enforce it: "+t.editor.EnforceCommand(p), nil)
-		case why != "":
-			t.printResult(p.Namespace, name, "stays in the trial: "+why, nil)
-		case t.print:
-			change.Enforce(p)
-		default:
-			err := t.editor.EnforceTrial(ctx, p)
-			t.printResult(p.Namespace, name, "is enforced by Policy "+p.Name, err)
-			if err == nil {
-				changed = append(changed, changedSets{p.Namespace, sets})
-			}
-		}
-	}
-	t.printMissing(trial.Lacks)
-	if t.print {
-		return t.printPolicies(change.TrialManifests(trial.Policies))
-	}
-	if observed == 0 {
-		t.printLine("No trial runs here, so nothing is changed. To start one: %s", t.guardCommandLine("--observe"))
-		return nil
-	}
-	t.awaitSets(ctx, "the operator does not hold all pods", changed, t.editor.IsEnforced)
-	t.printLine("Enforced: %d. Still observed: %d. No pod restarts.\n  To see whether a drain would wait: %s", len(changed), observed-len(changed), t.commandLine("status", nil))
-	if len(changed) < observed {
-		t.printLine("  To enforce an application that stays in the trial, name its sets: kubectl assent guard NAME -n NAMESPACE")
-	}
-	return nil
-}
-
-// readPermanentHolds returns, by their Policy, the applications that may never be able to spare a member.
-func (t *trialRun) readPermanentHolds(ctx context.Context) (map[client.ObjectKey]*scan.PermanentHold, error) {
-	_, applications, err := t.scanApplications(ctx)
-	if err != nil {
-		return nil, err
-	}
-	holds := map[client.ObjectKey]*scan.PermanentHold{}
-	for _, a := range applications {
-		if a.PermanentHold != nil {
-			holds[client.ObjectKey{Namespace: a.Namespace, Name: a.Plan.Policy}] = a.PermanentHold
-		}
-	}
-	return holds, nil
 }
 
 // endTrial deletes the Policies of the trial, except those that were enforced, edited, or named by a set.

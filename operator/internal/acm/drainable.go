@@ -2,6 +2,7 @@ package acm
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -18,10 +19,17 @@ import (
 const backgroundLimit = 5 * time.Second
 
 // PreviewDrain previews the drain of one pod of an idle set.
-func (p Policies) PreviewDrain(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) drainable.Preview {
+func (p Policies) PreviewDrain(ctx context.Context, q drainable.Condition, set *v1alpha1.LiStatefulSet, pod string) drainable.Preview {
 	ctx, cancel := context.WithTimeout(ctx, backgroundLimit)
 	defer cancel()
-	return drainPreviewOf(p.previewStep(transport.AsBackground(ctx), set, v1alpha1.Disrupt, pod))
+	request := p.previewRequest(set, v1alpha1.Disrupt, pod)
+	request.Enforced = q == drainable.IfEnforced
+	response, err := p.sendPreview(transport.AsBackground(ctx), set, request)
+	isOfObserve := func(d *acmv1.Decision) bool { return observeWarning(d) != nil }
+	if request.GetEnforced() && slices.ContainsFunc(response.GetDecisions(), isOfObserve) {
+		return drainable.Preview{Failure: "it is of an earlier release, and cannot preview mode Enforce"}
+	}
+	return drainPreviewOf(response, err)
 }
 
 func drainPreviewOf(response *acmv1.PreviewResponse, err error) drainable.Preview {
@@ -40,7 +48,7 @@ func drainPreviewOf(response *acmv1.PreviewResponse, err error) drainable.Previe
 	if len(d.GetReasons()) == 0 {
 		return drainable.Preview{Failure: "its decision has neither an approval nor a reason"}
 	}
-	var preview drainable.Preview
+	preview := drainable.Preview{Denied: d.GetVerdict() == acmv1.Verdict_VERDICT_DENY}
 	if d.GetVerdict() == acmv1.Verdict_VERDICT_DEFER { // the operator prepares nothing for a denied step
 		preview.Needs = len(d.GetNeeds())
 	}

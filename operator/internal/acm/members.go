@@ -76,11 +76,12 @@ func memberOf(m *acmv1.MemberSight) v1alpha1.PolicyMember {
 	return v1alpha1.PolicyMember{Pod: m.GetPod(), Visible: m.GetProblem() == "", Message: acmv1.CutBundleError(m.GetProblem()), TimedOut: timedOut}
 }
 
-// Secrets returns the Secrets that the set's ACM would read for such pods, or none if it does not answer within a second.
-func (p Policies) Secrets(ctx context.Context, set *v1alpha1.LiStatefulSet, pod *corev1.PodSpec) []string {
+// ReviewPods returns the Secrets that the set's ACM would read for such pods, and its advice if another policy fits them. It returns
+// neither if the ACM does not answer within a second.
+func (p Policies) ReviewPods(ctx context.Context, set *v1alpha1.LiStatefulSet, pod *corev1.PodSpec) (secrets []string, advice string) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	raw, _ := json.Marshal(pod)         //nolint:errcheck // it was decoded from JSON
 	r, _ := p.getMembers(ctx, set, raw) //nolint:errcheck // the set's status will report it
-	return r.GetSecrets()
+	return r.GetSecrets(), acmv1.CutBundleError(r.GetAdvice())
 }

@@ -145,13 +145,14 @@ func readVerdictFields(out *acmrequest.Decision, d *acmv1.Decision) error {
 	switch out.Verdict {
 	case acmrequest.Approve:
 		out.ExpiresAfter = nonNegativeDuration(d.GetExpiresAfter())
-		out.WouldHold = wouldHold(d)
 		out.RebuildChecked = d.GetRebuildChecked()
 		out.SickMembers = sickMembersOf(d)
 		if out.ID == "" || out.ExpiresAfter == 0 {
 			return fmt.Errorf("an approval needs decision_id and expires_after")
 		}
-		if out.WouldHold == nil {
+		if warning := observeWarning(d); warning != nil {
+			out.WouldHold = wouldHold(warning)
+		} else {
 			out.Warnings = reasonsOf(slices.DeleteFunc(slices.Clone(d.GetWarnings()), (*acmv1.Reason).GetDisabled))
 		}
 		if len(d.GetParameters()) > 0 {

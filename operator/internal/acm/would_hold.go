@@ -9,12 +9,14 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/policy"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 	"assent.dev/assent/proto/acm/transport"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -25,12 +27,20 @@ const observeLimit = time.Second
 // wouldVerdicts are the warnings with which an ACM approves under mode Observe. Their message is "<code>: <message>".
 var wouldVerdicts = map[string]acmrequest.Verdict{"observe.would_defer": acmrequest.Defer, "observe.would_deny": acmrequest.Deny}
 
-// WouldHold previews a step that is about to happen. It returns the verdict and the reason; nil if mode Enforce would approve too.
-// Without an answer the step would have waited. It asks again while the ACM is still collecting, as just after its restart.
-func (p Policies) WouldHold(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep {
+// WouldHold previews a step that is about to happen. It returns the verdict and the reason; nil if mode Enforce would let the step go
+// on, now or after a handover. seen are the application's pods, read live: on an older view, the ACM would take the pod of the last
+// step for down. It asks again until the ACM's facts are as new.
+func (p Policies) WouldHold(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string, seen []corev1.Pod) *v1alpha1.ObservedStep {
+	request := p.previewRequest(set, step, pod)
+	request.Enforced = true
+	for i := range seen {
+		request.Seen = append(request.Seen, &acmv1.PodVersion{
+			Name: seen[i].Name, Uid: string(seen[i].UID), ResourceVersion: seen[i].ResourceVersion, Ready: statefulpod.Ready(&seen[i]),
+		})
+	}
 	held := observedStepOf(nil, status.FromContextError(context.DeadlineExceeded).Err())
 	_ = wait.PollUntilContextTimeout(ctx, factsRetry, observeLimit, true, func(ctx context.Context) (bool, error) { //nolint:errcheck // the last answer stands
-		response, err := p.previewStep(ctx, set, step, pod)
+		response, err := p.sendPreview(ctx, set, request)
 		if status.Code(err) == codes.DeadlineExceeded {
 			return true, nil
 		}
@@ -52,10 +62,10 @@ func (p Policies) keepFactsFresh(ctx context.Context, set *v1alpha1.LiStatefulSe
 }
 
 func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) (*acmv1.PreviewResponse, error) {
-	conn := p.Connections[set.ACMName()]
-	if conn == nil {
-		return nil, fmt.Errorf("the operator has no --acm named %q", set.ACMName())
-	}
+	return p.sendPreview(ctx, set, p.previewRequest(set, step, pod))
+}
+
+func (p Policies) previewRequest(set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *acmv1.PreviewRequest {
 	request := &acmv1.PreviewRequest{
 		Application: &acmv1.Application{Cluster: p.Cluster, Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy},
 		Type:        acmv1.OperationTypeOf(string(step)), Pods: []string{pod},
@@ -66,10 +76,18 @@ func (p Policies) previewStep(ctx context.Context, set *v1alpha1.LiStatefulSet, 
 			request.Cause = v1alpha1.CauseRebuild
 		}
 	}
+	return request
+}
+
+func (p Policies) sendPreview(ctx context.Context, set *v1alpha1.LiStatefulSet, request *acmv1.PreviewRequest) (*acmv1.PreviewResponse, error) {
+	conn := p.Connections[set.ACMName()]
+	if conn == nil {
+		return nil, fmt.Errorf("the operator has no --acm named %q", set.ACMName())
+	}
 	return acmv1.NewClusterManagerServiceClient(conn).Preview(transport.ForApplication(ctx, p.Cluster, set.Namespace, set.ApplicationName()), request)
 }
 
-// observedStepOf returns the verdict and the first reason of a preview, or nil for a plain approval or a decision without reasons.
+// observedStepOf returns the verdict and the first lasting reason of a preview, or nil if it has none.
 // A failed call, or a response without a decision, counts as a deferral.
 func observedStepOf(response *acmv1.PreviewResponse, err error) *v1alpha1.ObservedStep {
 	switch {
@@ -81,24 +99,42 @@ func observedStepOf(response *acmv1.PreviewResponse, err error) *v1alpha1.Observ
 		return newHeldStep(acmrequest.Defer, acmrequest.CodeFactsBehind, "the ACM has not seen this pod yet")
 	}
 	d := response.GetDecisions()[0]
-	// The policy's own reason says more than a full cap.
-	held := wouldHold(d)
-	if held != nil || d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(d.GetReasons()) == 0 {
-		return held
+	if warning := observeWarning(d); warning != nil { // the policy's own reason says more than a full cap
+		return wouldHold(warning)
 	}
-	held = newHeldStep(acmrequest.Verdict(d.GetVerdict().Code()), d.GetReasons()[0].GetCode(), d.GetReasons()[0].GetMessage())
-	return markUnknownFact(held, d.GetReasons())
+	lasting := slices.DeleteFunc(slices.Clone(d.GetReasons()), isRoutine)
+	if d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE || len(lasting) == 0 {
+		return nil
+	}
+	held := newHeldStep(acmrequest.Verdict(d.GetVerdict().Code()), lasting[0].GetCode(), lasting[0].GetMessage())
+	return markUnknownFact(held, lasting)
 }
 
-// wouldHold reads the warning of mode Observe; nil without one.
-func wouldHold(d *acmv1.Decision) *v1alpha1.ObservedStep {
+// isRoutine reports whether a policy gives the reason to a healthy application too, as for a leader that goes last or hands over.
+// A trial must not count that as an outage which Assent would have prevented.
+func isRoutine(r *acmv1.Reason) bool {
+	reason := acmrequest.ReasonOf(r)
+	return acmrequest.ByPolicy(reason) && acmrequest.PassesInHealthyDrain(reason)
+}
+
+// observeWarning returns the warning with which the decision approves only because of mode Observe, or nil.
+func observeWarning(d *acmv1.Decision) *acmv1.Reason {
 	for _, w := range d.GetWarnings() {
-		if verdict, ok := wouldVerdicts[w.GetCode()]; ok {
-			code, message, _ := strings.Cut(w.GetMessage(), ": ")
-			return markUnknownFact(newHeldStep(verdict, code, message), reasonsBehind(w, code))
+		if _, isOfObserve := wouldVerdicts[w.GetCode()]; isOfObserve {
+			return w
 		}
 	}
 	return nil
+}
+
+// wouldHold reads a warning of mode Observe. It returns nil if all reasons behind it are routine.
+func wouldHold(warning *acmv1.Reason) *v1alpha1.ObservedStep {
+	code, message, _ := strings.Cut(warning.GetMessage(), ": ")
+	lasting := slices.DeleteFunc(reasonsBehind(warning, code), isRoutine)
+	if len(lasting) == 0 {
+		return nil
+	}
+	return markUnknownFact(newHeldStep(wouldVerdicts[warning.GetCode()], code, message), lasting)
 }
 
 // reasonsBehind returns what a warning of mode Observe says about all reasons: their codes, and whether one is an unknown fact.

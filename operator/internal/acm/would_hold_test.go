@@ -21,12 +21,17 @@ func TestPreviewed(t *testing.T) {
 		err      error
 		want     string
 	}{
-		"another warning": {decision: approved("x.note")},
-		"would deny":      {decision: approved("observe.would_deny"), want: "deny/x.keep/no: never"},
-		"would defer":     {decision: approved("observe.would_defer"), want: "defer/x.keep/no: never"},
-		"full cap":        {decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "cap.full"}}}, want: "defer/cap.full/"},
-		"late":            {err: status.Error(codes.DeadlineExceeded, ""), want: "defer/acm.timeout/the ACM did not answer within 1s"},
-		"down":            {err: status.Error(codes.Unavailable, "refused"), want: "defer/acm.unavailable/refused"},
+		"another warning":              {decision: approved("x.note")},
+		"would deny":                   {decision: approved("observe.would_deny"), want: "deny/x.keep/no: never"},
+		"would defer":                  {decision: approved("observe.would_defer"), want: "defer/x.keep/no: never"},
+		"full cap":                     {decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "cap.full"}}}, want: "defer/cap.full/"},
+		"a leader that only goes last": {decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "leader.last"}}}},
+		"a lag beside that order": {
+			decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "leader.last"}, {Code: "caught_up.lagging"}}},
+			want:     "defer/caught_up.lagging/",
+		},
+		"late": {err: status.Error(codes.DeadlineExceeded, ""), want: "defer/acm.timeout/the ACM did not answer within 1s"},
+		"down": {err: status.Error(codes.Unavailable, "refused"), want: "defer/acm.unavailable/refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := ""

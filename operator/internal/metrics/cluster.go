@@ -17,6 +17,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/guard"
@@ -100,9 +101,9 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 // under mode Observe.
 func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric, sets []v1alpha1.LiStatefulSet) error {
 	held := map[types.UID]bool{}
-	observed := map[types.NamespacedName]bool{}
+	unheld := map[types.NamespacedName]bool{}
 	for i := range sets {
-		observed[client.ObjectKeyFromObject(&sets[i])] = guard.HoldsNothing(&sets[i])
+		unheld[client.ObjectKeyFromObject(&sets[i])] = guarding.Of(&sets[i], guarding.Circumstances{}).Unheld
 		if owner, ok := guard.FullyGuardedWorkload(&sets[i]); ok {
 			held[owner] = true
 		}
@@ -128,15 +129,16 @@ func (c *Cluster) collectGuards(ctx context.Context, ch chan<- prometheus.Metric
 	byName := map[types.NamespacedName]bool{}
 	for _, w := range workloads {
 		key := client.ObjectKeyFromObject(w)
-		if w.GetDeletionTimestamp() == nil && !observed[key] {
+		if w.GetDeletionTimestamp() == nil && !unheld[key] {
 			others, shared := byName[key]
 			byName[key] = held[w.GetUID()] && (others || !shared)
 		}
 	}
 	for i := range sets {
 		_, ok := guard.FullyGuardedWorkload(&sets[i])
-		if guard.IsGroup(&sets[i]) && !guard.HoldsNothing(&sets[i]) {
-			byName[client.ObjectKeyFromObject(&sets[i])] = ok
+		key := client.ObjectKeyFromObject(&sets[i])
+		if guard.IsGroup(&sets[i]) && !unheld[key] {
+			byName[key] = ok
 		}
 	}
 	for key, guarded := range byName {
@@ -151,7 +153,8 @@ func (c *Cluster) collectSet(ch chan<- prometheus.Metric, set *v1alpha1.LiStatef
 		return
 	}
 	ch <- prometheus.MustNewConstMetric(stateDesc, prometheus.GaugeValue, 1, set.Namespace, set.Name, summary.State)
-	if set.Status.WouldHold != nil || guard.Observes(set) { // increase() misses a series' first value
+	isObserved := guarding.Of(set, guarding.Circumstances{}).Mode == guarding.Observed
+	if set.Status.WouldHold != nil || isObserved { // increase() misses a series' first value
 		w := ptr.Deref(set.Status.WouldHold, v1alpha1.WouldHold{})
 		ch <- prometheus.MustNewConstMetric(wouldDesc, prometheus.CounterValue, float64(w.Deferred), set.Namespace, set.Name, "defer")
 		ch <- prometheus.MustNewConstMetric(wouldDesc, prometheus.CounterValue, float64(w.Denied), set.Namespace, set.Name, "deny")

@@ -50,7 +50,7 @@ func (o Options) reviewGuard(ctx context.Context, req admission.Request) admissi
 	// A weakness may be deliberate, so only new ones are reported.
 	warnings = append(warnings, slices.DeleteFunc(w.Weaknesses(), func(s string) bool { return slices.Contains(old.Weaknesses(), s) })...)
 	if old == nil || old.GetLabels()[v1alpha1.LabelPolicy] != set.Spec.Policy {
-		warnings = append(warnings, o.warnOfSecrets(ctx, w, set)...)
+		warnings = append(warnings, o.warnOfPods(ctx, w, set)...)
 	}
 	if old != nil && !old.Asks() {
 		warnings = slices.Concat(warnings, warnOfHelmRelease(w, req), o.tryLabel(ctx, w))
@@ -79,16 +79,20 @@ func (o Options) warnOfAdmissionPolicies(ctx context.Context, namespace string) 
 	return []string{problem}
 }
 
-// warnOfSecrets tells the user which Secrets the label lets the ACM read.
-func (o Options) warnOfSecrets(ctx context.Context, w *guard.Workload, set *v1alpha1.LiStatefulSet) []string {
-	if o.PodSecrets == nil || w.PodSpec() == nil {
+// warnOfPods tells the user if another policy fits the pods, and which Secrets the label lets the ACM read.
+func (o Options) warnOfPods(ctx context.Context, w *guard.Workload, set *v1alpha1.LiStatefulSet) (warnings []string) {
+	if o.ReviewPods == nil || w.PodSpec() == nil {
 		return nil
 	}
-	names := o.PodSecrets(ctx, set, w.PodSpec())
-	if len(names) == 0 {
-		return nil
+	secrets, advice := o.ReviewPods(ctx, set, w.PodSpec())
+	if advice != "" && set.Spec.Application == "" { // another set of the application may have what these pods lack
+		warnings = append(warnings, advice)
 	}
-	return []string{fmt.Sprintf("Assent will read Secret %s to reach the members of %s; a Policy's spec.connection overrides that", strings.Join(names, ", "), w.GetName())}
+	if len(secrets) > 0 {
+		warnings = append(warnings, fmt.Sprintf("Assent will read Secret %s to reach the members of %s; a Policy's spec.connection overrides that",
+			strings.Join(secrets, ", "), w.GetName()))
+	}
+	return warnings
 }
 
 // readWorkload decodes a request's object. It returns nil if raw is empty.

@@ -21,7 +21,9 @@ func (o Options) labelSuccessor(ctx context.Context, req admission.Request) admi
 	reads := &kube.Reads{From: o.Cached, Namespace: req.Namespace}
 	spod := &v1alpha1.StatefulPod{}
 	set := &v1alpha1.LiStatefulSet{}
-	if !reads.Get(ctx, req.Name, spod) || !reads.Get(ctx, spod.Spec.Set, set) {
+	hasStatefulPod := reads.Get(ctx, req.Name, spod) && reads.Get(ctx, spod.Spec.Set, set)
+	isObserved := !hasStatefulPod && reads.Get(ctx, withoutOrdinal(req.Name), set) && guard.Observes(set)
+	if !hasStatefulPod && !isObserved {
 		return admission.Allowed("")
 	}
 	pod := &metav1.PartialObjectMetadata{}
@@ -29,6 +31,9 @@ func (o Options) labelSuccessor(ctx context.Context, req admission.Request) admi
 		return allowUnreviewed(ctx, fmt.Errorf("reading the Pod: %w", err))
 	}
 	labels := guard.SuccessorLabels(set, spod, &corev1.Pod{ObjectMeta: pod.ObjectMeta})
+	if isObserved {
+		labels = guard.ObservedPodLabels(set, &corev1.Pod{ObjectMeta: pod.ObjectMeta})
+	}
 	if labels == nil {
 		return admission.Allowed("")
 	}

@@ -60,7 +60,7 @@ type Options struct {
 	Guarded []schema.GroupVersionKind
 	// Targets is nil where there are no Policies. Otherwise WouldHold and Recorder are needed, for mode Observe.
 	Targets   *kube.Targets
-	WouldHold func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) *v1alpha1.ObservedStep
+	WouldHold func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string, seen []corev1.Pod) *v1alpha1.ObservedStep
 	Recorder  wouldhold.Recorder
 	// Suspension may be nil.
 	Suspension *kube.Suspension
@@ -68,8 +68,8 @@ type Options struct {
 	PolicyFault func(ctx context.Context, acm string, application types.NamespacedName, policy, pod string) string
 	// FindPolicy asks the set's ACM whether it has the set's policy.
 	FindPolicy func(context.Context, *v1alpha1.LiStatefulSet) acmrequest.PolicyLookup
-	// PodSecrets asks the set's ACM which Secrets it would read for such pods. It may be nil.
-	PodSecrets func(context.Context, *v1alpha1.LiStatefulSet, *corev1.PodSpec) []string
+	// ReviewPods asks the set's ACM which Secrets it would read for such pods, and whether another policy fits them. It may be nil.
+	ReviewPods func(context.Context, *v1alpha1.LiStatefulSet, *corev1.PodSpec) (secrets []string, advice string)
 }
 
 // Register adds the webhooks to a server, without authentication. A server that listens needs the Gate.

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -32,9 +33,43 @@ func (o Options) observeDeletion(ctx context.Context, d guard.Delete) error {
 		o.recordStep(ctx, set, v1alpha1.Deployment, d.Pod, notAsked(err))
 	case step != "":
 		// The ACM is asked before the webhook answers: afterwards the facts would show the pod as down.
-		o.recordStep(ctx, set, step, d.Pod, o.WouldHold(ctx, set, step, d.Pod.Name))
+		o.recordStep(ctx, set, step, d.Pod, o.judgeStep(ctx, set, step, d.Pod))
 	}
 	return err
+}
+
+// judgeStep returns why mode Enforce would hold the step, or nil. It reads the pods live, since a StatefulSet deletes its next pod the
+// moment that the last one is Ready, and no cache need have that yet.
+func (o Options) judgeStep(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod *corev1.Pod) *v1alpha1.ObservedStep {
+	reads := &kube.Reads{From: o.Live, Namespace: set.Namespace}
+	seen := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabels{v1alpha1.LabelApplication: set.ApplicationName()}).Items
+	if reads.Err != nil {
+		return notAsked(reads.Err)
+	}
+	held := o.WouldHold(ctx, set, step, pod.Name, seen)
+	if held != nil && o.hasUnlabeledPod(ctx, set, seen) {
+		return wouldhold.TooEarly("a new pod has not got Assent's labels yet, so the ACM does not see it")
+	}
+	return held
+}
+
+// hasUnlabeledPod reports whether a StatefulSet has a pod that is not among the labeled ones.
+func (o Options) hasUnlabeledPod(ctx context.Context, set *v1alpha1.LiStatefulSet, labeled []corev1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(set.Spec.Guards.Selector)
+	workload := metav1.GetControllerOfNoCopy(set)
+	if err != nil || set.Spec.Guards.Selector == nil || workload == nil {
+		return false
+	}
+	known := map[types.UID]bool{}
+	for i := range labeled {
+		known[labeled[i].UID] = true
+	}
+	reads := &kube.Reads{From: o.Live, Namespace: set.Namespace}
+	pods := kube.List(ctx, reads, &corev1.PodList{}, client.MatchingLabelsSelector{Selector: selector}).Items
+	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
+		owner := metav1.GetControllerOfNoCopy(&p)
+		return owner != nil && owner.UID == workload.UID && !known[p.UID]
+	})
 }
 
 // stepOfDeletion returns the type of step that mode Enforce would make of the delete, or "" if the delete passes in both modes.
@@ -60,7 +95,7 @@ func (o Options) stepOfDeletion(ctx context.Context, set *v1alpha1.LiStatefulSet
 func (o Options) observeEviction(ctx context.Context, s evictionTarget) {
 	pod := o.runningPod(ctx, s.key)
 	if pod != nil && guard.Observes(s.set) && s.workload.Has(pod) {
-		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod, o.WouldHold(ctx, s.set, v1alpha1.Disrupt, pod.Name))
+		o.recordStep(ctx, s.set, v1alpha1.Disrupt, pod, o.judgeStep(ctx, s.set, v1alpha1.Disrupt, pod))
 	}
 }
 

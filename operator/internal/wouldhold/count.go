@@ -37,14 +37,14 @@ func countStep(sum *v1alpha1.WouldHold, s *Step, outcome v1alpha1.StepOutcome) b
 			return false
 		}
 		*counterOf(&sum.Steps, before)--
-		heldBefore = before != v1alpha1.StepApproved
+		heldBefore = before != v1alpha1.StepApproved && before != v1alpha1.StepNotJudged
 	}
 	*counterOf(&sum.Steps, outcome)++
 	sum.Counted = rememberStep(sum.Counted, v1alpha1.CountedStep{Pod: s.Pod, ID: s.ID, Outcome: outcome})
 	if outcome == v1alpha1.StepHeld {
 		sum.Example = new(s.ObservedStep)
 	}
-	if !s.isApproved() && !heldBefore {
+	if s.wouldWait() && !heldBefore {
 		addToLast(sum, s.ObservedStep)
 	}
 	return true

@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
@@ -26,6 +27,19 @@ type Step struct {
 
 func (s *Step) isApproved() bool { return s.Verdict == "" }
 
+// TooEarly returns the record of a step that came before the facts for it.
+func TooEarly(why string) *v1alpha1.ObservedStep {
+	return &v1alpha1.ObservedStep{Verdict: string(acmrequest.Defer), Reason: v1alpha1.Reason{Code: acmrequest.CodeFactsBehind, Message: why}}
+}
+
+// cameTooEarly reports whether the step went on before the ACM had an answer. Under mode Enforce it would only have waited for that.
+func (s *Step) cameTooEarly() bool {
+	return s.Reason.Code == acmrequest.CodeFactsBehind || s.Reason.Code == acmrequest.CodeTimeout
+}
+
+// wouldWait reports whether mode Enforce would have held the step for more than a moment.
+func (s *Step) wouldWait() bool { return !s.isApproved() && !s.cameTooEarly() }
+
 // faultFamilies begin the codes of the system's own faults. policy.no_approval is the exception: it is the rules' answer.
 var faultFamilies = []string{"acm", "bundle", "policy", "session"}
 
@@ -35,7 +49,7 @@ func outcomeOf(s *Step, status *v1alpha1.LiStatefulSetStatus) v1alpha1.StepOutco
 	switch {
 	case s.isApproved():
 		return v1alpha1.StepApproved
-	case slices.Contains(faultFamilies, family) && s.Reason.Code != "policy.no_approval":
+	case s.cameTooEarly(), slices.Contains(faultFamilies, family) && s.Reason.Code != "policy.no_approval":
 		return v1alpha1.StepNotJudged
 	case s.RefusedByPDB:
 		return v1alpha1.StepHeldByPDB

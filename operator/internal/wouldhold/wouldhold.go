@@ -56,7 +56,7 @@ func (r Recorder) Record(ctx context.Context, key client.ObjectKey, steps ...Ste
 		log.FromContext(ctx).Error(err, "cannot record what the policy would have held", "set", key)
 	}
 	for _, s := range counted {
-		if !s.isApproved() {
+		if s.wouldWait() {
 			event.Emit(r.Events, set, event.ReasonWouldHold,
 				fmt.Sprintf("%s: policy %s would %s the %s: %s: %s", s.Pod, set.Spec.Policy, s.Verdict, waitreason.Type(s.Type, ""), s.Reason.Code, s.Reason.Message))
 		}

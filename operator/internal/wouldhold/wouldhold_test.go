@@ -78,7 +78,9 @@ func TestTriesOfOneStep(t *testing.T) {
 			countSteps(status, c.tries)
 			sum := status.WouldHold
 			require.Equal(t, c.want, sum.Steps)
-			require.Equal(t, 1-c.want.Approved, sum.Deferred)
+			wouldWait := c.want.Approved == 0 && name != "the ACM is late" // under Enforce, a late answer is only waited for
+			require.Equal(t, wouldWait, sum.Deferred == 1)
+			require.LessOrEqual(t, int(sum.Deferred), 1)
 			require.Equal(t, c.want.Held == 1, sum.Example != nil)
 		})
 	}

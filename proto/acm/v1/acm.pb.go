@@ -3196,7 +3196,11 @@ type PreviewRequest struct {
 	// Default: the type's first stage. An earlier ACM ignores this field, so compare it with Decision.stage.
 	Stage Stage `protobuf:"varint,7,opt,name=stage,proto3,enum=acm.v1.Stage" json:"stage,omitempty"`
 	// As in Instance; empty for none.
-	Cause         string `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
+	Cause string `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
+	// Decide as in mode Enforce, whatever the Policy's mode is. An earlier ACM ignores this field, and approves with its warning.
+	Enforced bool `protobuf:"varint,9,opt,name=enforced,proto3" json:"enforced,omitempty"`
+	// The application's pods as the caller has just read them. The ACM defers with facts.behind until its facts are as new.
+	Seen          []*PodVersion `protobuf:"bytes,10,rep,name=seen,proto3" json:"seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3285,6 +3289,20 @@ func (x *PreviewRequest) GetCause() string {
 		return x.Cause
 	}
 	return ""
+}
+
+func (x *PreviewRequest) GetEnforced() bool {
+	if x != nil {
+		return x.Enforced
+	}
+	return false
+}
+
+func (x *PreviewRequest) GetSeen() []*PodVersion {
+	if x != nil {
+		return x.Seen
+	}
+	return nil
 }
 
 // PreviewUpdate is the same change of revision for several pods. Its fields are as in Instance and Images.
@@ -4790,7 +4808,7 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12&\n" +
 	"\fbundle_error\x18\x03 \x01(\tH\x00R\vbundleError\x88\x01\x01B\x0f\n" +
-	"\r_bundle_error\"\x9a\x02\n" +
+	"\r_bundle_error\"\xde\x02\n" +
 	"\x0ePreviewRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x15.acm.v1.OperationTypeR\x04type\x12\x12\n" +
@@ -4799,7 +4817,10 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x04zone\x18\x05 \x01(\tR\x04zone\x12/\n" +
 	"\aupdates\x18\x06 \x03(\v2\x15.acm.v1.PreviewUpdateR\aupdates\x12#\n" +
 	"\x05stage\x18\a \x01(\x0e2\r.acm.v1.StageR\x05stage\x12\x14\n" +
-	"\x05cause\x18\b \x01(\tR\x05cause\"\x8b\x03\n" +
+	"\x05cause\x18\b \x01(\tR\x05cause\x12\x1a\n" +
+	"\benforced\x18\t \x01(\bR\benforced\x12&\n" +
+	"\x04seen\x18\n" +
+	" \x03(\v2\x12.acm.v1.PodVersionR\x04seen\"\x8b\x03\n" +
 	"\rPreviewUpdate\x12\x12\n" +
 	"\x04pods\x18\x01 \x03(\tR\x04pods\x12#\n" +
 	"\rrevision_from\x18\x02 \x01(\tR\frevisionFrom\x12\x1f\n" +
@@ -5176,57 +5197,58 @@ var file_acm_v1_acm_proto_depIdxs = []int32{
 	4,   // 64: acm.v1.PreviewRequest.type:type_name -> acm.v1.OperationType
 	35,  // 65: acm.v1.PreviewRequest.updates:type_name -> acm.v1.PreviewUpdate
 	5,   // 66: acm.v1.PreviewRequest.stage:type_name -> acm.v1.Stage
-	58,  // 67: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
-	59,  // 68: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
-	29,  // 69: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
-	39,  // 70: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
-	9,   // 71: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
-	61,  // 72: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
-	9,   // 73: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
-	39,  // 74: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
-	45,  // 75: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
-	62,  // 76: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
-	46,  // 77: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
-	42,  // 78: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
-	43,  // 79: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
-	61,  // 80: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
-	44,  // 81: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
-	61,  // 82: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
-	61,  // 83: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
-	5,   // 84: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
-	61,  // 85: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
-	9,   // 86: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
-	61,  // 87: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
-	9,   // 88: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
-	29,  // 89: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
-	9,   // 90: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
-	61,  // 91: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
-	29,  // 92: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
-	51,  // 93: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
-	52,  // 94: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
-	60,  // 95: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
-	15,  // 96: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
-	16,  // 97: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
-	63,  // 98: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
-	27,  // 99: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
-	32,  // 100: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
-	34,  // 101: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
-	37,  // 102: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
-	40,  // 103: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
-	47,  // 104: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
-	49,  // 105: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
-	28,  // 106: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
-	33,  // 107: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
-	36,  // 108: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
-	38,  // 109: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
-	41,  // 110: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
-	48,  // 111: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
-	50,  // 112: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
-	106, // [106:113] is the sub-list for method output_type
-	99,  // [99:106] is the sub-list for method input_type
-	99,  // [99:99] is the sub-list for extension type_name
-	98,  // [98:99] is the sub-list for extension extendee
-	0,   // [0:98] is the sub-list for field type_name
+	22,  // 67: acm.v1.PreviewRequest.seen:type_name -> acm.v1.PodVersion
+	58,  // 68: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
+	59,  // 69: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
+	29,  // 70: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
+	39,  // 71: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
+	9,   // 72: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
+	61,  // 73: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
+	9,   // 74: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
+	39,  // 75: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
+	45,  // 76: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
+	62,  // 77: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
+	46,  // 78: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
+	42,  // 79: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
+	43,  // 80: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
+	61,  // 81: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
+	44,  // 82: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
+	61,  // 83: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
+	61,  // 84: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
+	5,   // 85: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
+	61,  // 86: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
+	9,   // 87: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
+	61,  // 88: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
+	9,   // 89: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
+	29,  // 90: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
+	9,   // 91: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
+	61,  // 92: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
+	29,  // 93: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
+	51,  // 94: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
+	52,  // 95: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
+	60,  // 96: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
+	15,  // 97: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
+	16,  // 98: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
+	63,  // 99: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
+	27,  // 100: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
+	32,  // 101: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
+	34,  // 102: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
+	37,  // 103: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
+	40,  // 104: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
+	47,  // 105: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
+	49,  // 106: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
+	28,  // 107: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
+	33,  // 108: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
+	36,  // 109: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
+	38,  // 110: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
+	41,  // 111: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
+	48,  // 112: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
+	50,  // 113: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
+	107, // [107:114] is the sub-list for method output_type
+	100, // [100:107] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	99,  // [99:100] is the sub-list for extension extendee
+	0,   // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_acm_proto_init() }

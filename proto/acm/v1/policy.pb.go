@@ -455,7 +455,7 @@ type GetMembersResponse struct {
 	Asks bool `protobuf:"varint,1,opt,name=asks,proto3" json:"asks,omitempty"`
 	// Of the pods that are Ready.
 	Members []*MemberSight `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
-	// What to write if a member has a problem.
+	// What to write if a member has a problem. For a pod_spec: that another policy fits such pods.
 	Advice string `protobuf:"bytes,3,opt,name=advice,proto3" json:"advice,omitempty"`
 	// The ACM wants to read these, for the login and the CA.
 	Secrets []string `protobuf:"bytes,4,rep,name=secrets,proto3" json:"secrets,omitempty"`

@@ -172,8 +172,8 @@ func (f freshness) hasExpired(name string, source *facts.Source) bool {
 	return f.ageOf(source) > f.manifest.Collectors[name].MaxAge+took
 }
 
-// restsOnExpiredFacts reports whether the facts of a costly collector have expired.
-func (f freshness) restsOnExpiredFacts(snapshot *facts.Snapshot) bool {
+// usesExpiredFacts reports whether the facts of a costly collector have expired.
+func (f freshness) usesExpiredFacts(snapshot *facts.Snapshot) bool {
 	return slices.ContainsFunc(f.collectors, func(name string) bool {
 		source := snapshot.Collectors()[name]
 		return source != nil && source.Pace.Costly && source.AsOf > 0 && f.hasExpired(name, source)

@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/acm/internal/model/contract"
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/acm/internal/policies/judge"
 	"assent.dev/assent/acm/internal/process/await"
 )
 
@@ -30,6 +31,10 @@ type Query struct {
 	Own bool
 	// Background previews repeat for every idle application, and are not logged: they would drown the real decisions.
 	Background bool
+	// Enforced asks for the verdicts of mode Enforce, also from a Policy in mode Observe.
+	Enforced bool
+	// Seen are the pods as the caller has just read them, or nil.
+	Seen []decision.PodVersion
 }
 
 // Update is what a deployment would bring to a pod. Its fields are as in decision.Instance.
@@ -81,6 +86,16 @@ func (ev *Evaluator) decidePreview(ctx context.Context, q Query, policy contract
 	}
 	s := ev.previewRequest(q, snapshot)
 	now := ev.Clock.Now()
+	if bound, isBound := policy.(judge.Bound); isBound && q.Enforced {
+		bound.Observe = false
+		policy = bound
+	}
+	if len(q.Seen) > 0 {
+		if hasChangedSince(s, q.Seen) {
+			ev.flight.changedAt = now // the operator's next request reports the change, which has the members asked again
+		}
+		s.Pods = q.Seen
+	}
 	if fault != nil {
 		s.Instances = append(s.Instances, instancesOfUnknownPods(q, snapshot)...)
 		return ev.deferAll(s, fault), fault
@@ -90,10 +105,25 @@ func (ev *Evaluator) decidePreview(ctx context.Context, q Query, policy contract
 	b.locked = maps.Clone(flight.Steps())
 	b.fresh.ofPreview = true
 	decisions := b.decideAll(ctx)
-	if needsNewFacts(q, decisions) && b.fresh.restsOnExpiredFacts(snapshot) {
+	if needsNewFacts(q, decisions) && b.fresh.usesExpiredFacts(snapshot) {
 		ev.Facts.Refresh()
 	}
 	return decision.Answer{Decisions: decisions}, nil
+}
+
+// hasChangedSince reports whether a pod is new, or has changed its readiness, since the operator's last request.
+func hasChangedSince(last *decision.State, seen []decision.PodVersion) bool {
+	known := make(map[string]decision.PodVersion, len(last.Pods))
+	for _, p := range last.Pods {
+		known[p.Name] = p
+	}
+	return slices.ContainsFunc(seen, func(p decision.PodVersion) bool {
+		before, isKnown := known[p.Name]
+		if !isKnown {
+			return last.OmittedPods == 0
+		}
+		return before.UID != p.UID || before.Ready != p.Ready
+	})
 }
 
 // needsNewFacts reports whether a preview is worth a costly listing, which the next preview then uses.

@@ -201,9 +201,9 @@ func (a *Application) Refresh() {
 
 // KeepFresh makes costly collectors collect often until that time. It wakes those that rest.
 func (a *Application) KeepFresh(until time.Time) {
-	rested := !a.stepWaits()
+	wasIdle := !a.stepWaits()
 	a.freshUntil.Store(&until)
-	if !rested || !a.stepWaits() {
+	if !wasIdle || !a.stepWaits() {
 		return
 	}
 	for _, source := range a.Snapshot().Collectors() {

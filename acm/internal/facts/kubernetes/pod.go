@@ -10,6 +10,7 @@ import (
 
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/model/facts"
+	"assent.dev/assent/operator/api/connection"
 )
 
 // Labels and annotations that the operator sets, and marks that people and tools set.
@@ -40,6 +41,7 @@ func trimForCache(object any) (any, error) {
 		volumes, mounts := dataVolumes(o)
 		p.Spec.Volumes = volumes
 		p.Spec.Containers = []corev1.Container{{Name: defaultContainer(o), Ports: namedPorts(o), VolumeMounts: mounts}}
+		metav1.SetMetaDataAnnotation(&p.ObjectMeta, trimmedRedisPart, redisPartOf(o))
 		// The statuses below are synthetic: one for isStopped, and nameless ones that only carry restart counts.
 		if isStopped(o) {
 			waiting := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{}}
@@ -58,6 +60,17 @@ func trimForCache(object any) (any, error) {
 		return &corev1.Node{ObjectMeta: trimMeta(&o.ObjectMeta), Spec: o.Spec, Status: corev1.NodeStatus{Conditions: o.Status.Conditions}}, nil
 	}
 	return object, nil
+}
+
+// trimmedRedisPart is an annotation of a trimmed pod, which has lost the commands that tell its part. No real key has a space.
+const trimmedRedisPart = "redis part"
+
+// redisPartOf returns the RedisPart of a pod, whether it is trimmed or not.
+func redisPartOf(p *corev1.Pod) string {
+	if part, isTrimmed := p.Annotations[trimmedRedisPart]; isTrimmed {
+		return part
+	}
+	return string(connection.RedisPartOf(&p.Spec))
 }
 
 func trimMeta(m *metav1.ObjectMeta) metav1.ObjectMeta {
@@ -87,6 +100,7 @@ func podFacts(p *corev1.Pod, zone string, groups map[string][]string) *facts.Pod
 		Annotations: assentAnnotations(p.Annotations), Ports: portsByName(p), Owned: isOwnedByWorkload(p), Stopped: isStopped(p),
 	}
 	f.Ephemeral, f.Mounts = storageOf(p)
+	f.RedisPart = redisPartOf(p)
 	f.Available = f.Serves()
 	for i := range p.Status.ContainerStatuses {
 		f.Restarts += int(p.Status.ContainerStatuses[i].RestartCount)

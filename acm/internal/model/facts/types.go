@@ -42,6 +42,8 @@ type Pod struct {
 	Annotations map[string]string `json:"-"`
 	// Ports are the containers' ports by name.
 	Ports map[string]int `json:"-"`
+	// RedisPart is connection.RedisPartOf the pod.
+	RedisPart string `json:"-"`
 	// Mounts is true for each mount path of a PVC, and false for one of an emptyDir. It is nil unless the pod mounts both.
 	Mounts map[string]bool `json:"-"`
 	// Owned is true if the set is the pod's controller, or a Policy selects the pod. Labels alone are easily copied.

@@ -61,8 +61,8 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 	manifest["revision"], manifest["roots"] = e.Name, []string{root, root + testFolderSuffix}
 	manifest, err1 := mergeObjectAt(manifest, e.Collectors, "metadata", "assent", "collectors")
 	manifest, err2 := mergeObjectAt(manifest, e.Groups, "metadata", "assent", "groups")
-	data, err3 := mergeObjectAt(l.Bundle.Data, l.Bundle.withFirmBudgets(e.Checks), rootParent, l.Bundle.Manifest.Policy, "config", "checks")
-	data, err4 := appendOverridesAt(data, l.Bundle.withFirmBudgets(e.Overrides), rootParent, l.Bundle.Manifest.Policy, "config", "overrides")
+	data, err3 := mergeObjectAt(l.Bundle.Data, l.Bundle.withFirmCaps(e.Checks), rootParent, l.Bundle.Manifest.Policy, "config", "checks")
+	data, err4 := appendOverridesAt(data, l.Bundle.withFirmCaps(e.Overrides), rootParent, l.Bundle.Manifest.Policy, "config", "overrides")
 	if err := cmp.Or(err1, err2, err3, err4, checkRecordings(e.Recordings)); err != nil {
 		return nil, err
 	}

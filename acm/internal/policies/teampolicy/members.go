@@ -55,7 +55,7 @@ var aboutSize = regexp.MustCompile(`^collector \S+: (listing the shards|the fact
 var aboutRights = regexp.MustCompile(`(?i)auth|login|log in|password|permi|privilege|denied|forbidden|grant|noperm|sasl|token|\b40[13]\b|\buser\b|\brole\b|pg_hba`)
 
 // Members queries an application's members on connections of its own, and returns which of them are visible. Given a pod's spec, it only
-// returns the Secrets that it would read.
+// returns the Secrets that it would read, and advice if another policy fits.
 func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSpec []byte) (*acmv1.GetMembersResponse, error) {
 	out := &acmv1.GetMembersResponse{}
 	bound, fault := r.policyWithoutFloor(r.Resolve(a.Namespace, a.Policy))
@@ -75,6 +75,7 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 			return nil, fmt.Errorf("pod_spec: want a PodSpec as JSON: %w", err)
 		}
 		out.Secrets = sortedNames(connection.Secrets(c.usableCandidates(named, c.hints.Find(spec))), c.announcedCAs(named, spec))
+		out.Advice = c.misfitAdvice(r.betterPolicy(c.hints, spec))
 		return out, nil
 	}
 	ctx, end := memory.Replies.Allow(ctx, a.Namespace)
@@ -101,6 +102,10 @@ func (r *Registry) Members(ctx context.Context, a decision.ApplicationRef, podSp
 		pod := seen.Pods().Get(first.GetPod())
 		found.mesh = r.refusingMesh(ctx, a.Namespace, first.GetPod(), pod, first.GetProblem())
 		advice, connectionHelps := c.adviceFor(a, found, pod, first)
+		if misfit := c.misfitAdvice(c.betterPolicyForAll(ctx, a.Namespace, pods)); misfit != "" && first.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_OTHER {
+			advice = misfit + "; otherwise, " + advice
+			connectionHelps = false
+		}
 		out.Advice = acmv1.CutBundleError(advice)
 		out.ConnectionHelps = connectionHelps
 		if first.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_LOGIN {

@@ -120,6 +120,8 @@ type podSpec struct {
 	revision   [2]string
 	candidates []connection.Candidate
 	tls        specTLS
+	// betterPolicy is the result of Registry.betterPolicy.
+	betterPolicy string
 }
 
 // revisionOf returns the pod's set and its revision, in that order.
@@ -165,7 +167,7 @@ func (n *namespace) readPodSpecs(ctx context.Context, hints *connection.Hints, p
 			if err != nil {
 				return podSpec{}, err
 			}
-			return podSpec{candidates: hints.Find(&pod.Spec), tls: specTLSOf(hints, &pod.Spec)}, nil
+			return podSpec{candidates: hints.Find(&pod.Spec), tls: specTLSOf(hints, &pod.Spec), betterPolicy: n.registry.betterPolicy(hints, &pod.Spec)}, nil
 		})
 		if err == nil {
 			found.revision = revision

@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/serving/server"
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -27,6 +28,8 @@ type summary struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 	Policy    string `json:"policy"`
+	// Unheld is Observed or Suspended if Kubernetes alone handles the pods, and else empty.
+	Unheld guarding.Mode `json:"unheld,omitempty"`
 	// Collecting is false while the ACM collects no facts; the pods are not known then.
 	Collecting bool `json:"collecting"`
 	Pods       int  `json:"pods"`

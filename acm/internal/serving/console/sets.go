@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/tools/cache"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -34,6 +35,7 @@ type set struct {
 	application, policy string
 	cause               *v1alpha1.RootCause
 	stalled             bool
+	mode                guarding.Mode
 }
 
 // pagedLists makes client-go list in pages, because a proxy may buffer a streamed list.
@@ -80,19 +82,25 @@ func trimSet(o any) (any, error) {
 	}
 	var read struct {
 		Spec struct {
-			Application string `json:"application"`
-			Policy      string `json:"policy"`
+			Application string           `json:"application"`
+			Policy      string           `json:"policy"`
+			Guards      *v1alpha1.Guards `json:"guards"`
 		} `json:"spec"`
 		Status v1alpha1.LiStatefulSetStatus `json:"status"`
 	}
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &read) != nil {
 		read.Status = v1alpha1.LiStatefulSetStatus{}
 	}
-	return &set{
+	state := guarding.Of(&v1alpha1.LiStatefulSet{Spec: v1alpha1.LiStatefulSetSpec{Guards: read.Spec.Guards}}, guarding.Circumstances{})
+	trimmed := &set{
 		ObjectMeta:  metav1.ObjectMeta{Namespace: u.GetNamespace(), Name: u.GetName(), ResourceVersion: u.GetResourceVersion()},
-		application: cmp.Or(read.Spec.Application, u.GetName()), policy: read.Spec.Policy,
-		cause: read.Status.Cause, stalled: meta.IsStatusConditionTrue(read.Status.Conditions, v1alpha1.ConditionStalled),
-	}, nil
+		application: cmp.Or(read.Spec.Application, u.GetName()), policy: read.Spec.Policy, mode: state.Mode,
+	}
+	if !state.Unheld { // an earlier operator writes a cause also where nothing waits for Assent
+		trimmed.cause = read.Status.Cause
+		trimmed.stalled = meta.IsStatusConditionTrue(read.Status.Conditions, v1alpha1.ConditionStalled)
+	}
+	return trimmed, nil
 }
 
 // failureNotes returns why no causes are shown. It returns nil while the cache is current.

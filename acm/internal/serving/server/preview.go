@@ -67,6 +67,7 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 	answer, fault := s.evaluatePreview(ctx, evaluator.Query{
 		Application: ref, Type: decision.Type(r.GetType().Code()), Pods: r.GetPods(), Node: r.GetNode(), Zone: r.GetZone(),
 		Updates: updatesOf(r.GetUpdates()), Background: background, Stage: decision.Stage(r.GetStage().Code()), Cause: r.GetCause(),
+		Enforced: r.GetEnforced(), Seen: podVersionsOf(r.GetSeen()),
 	})
 	if ctx.Err() != nil {
 		return nil, status.FromContextError(ctx.Err()).Err()

@@ -29,7 +29,6 @@ func StateOf(r *acmv1.EvaluateRequest) *decision.State {
 		s.Backlog = append(s.Backlog, decision.Backlog{Set: b.GetSet(), Indices: rangesOf(b.GetIndices()), Pods: b.GetPods()})
 	}
 	s.Instances = slices.Grow(s.Instances, len(r.GetInstances()))
-	s.Pods = slices.Grow(s.Pods, len(r.GetPods()))
 	for _, c := range r.GetCaps() {
 		s.Caps = append(s.Caps, decision.Cap{Set: c.GetSet(), Limit: int(c.GetLimit()), Taken: c.GetTaken()})
 	}
@@ -51,9 +50,7 @@ func StateOf(r *acmv1.EvaluateRequest) *decision.State {
 	for _, h := range r.GetHolding() {
 		s.Holding = append(s.Holding, unrecordedApprovalOf(h))
 	}
-	for _, p := range r.GetPods() {
-		s.Pods = append(s.Pods, decision.PodVersion{Name: p.GetName(), UID: p.GetUid(), ResourceVersion: p.GetResourceVersion(), Ready: p.GetReady(), WithinMinReady: p.GetSettling()})
-	}
+	s.Pods = podVersionsOf(r.GetPods())
 	for _, d := range r.GetDisabled() {
 		s.Disabled = append(s.Disabled, decision.DisabledCheck{Set: d.GetSet(), Name: d.GetName(), Indices: rangesOf(d.GetIndices()), Until: timeOf(d.GetUntil()), By: d.GetBy(), Why: d.GetWhy()})
 	}
@@ -150,4 +147,14 @@ func timeOf(t *timestamppb.Timestamp) time.Time {
 		return time.Time{}
 	}
 	return t.AsTime()
+}
+
+func podVersionsOf(pods []*acmv1.PodVersion) []decision.PodVersion {
+	versions := slices.Grow([]decision.PodVersion(nil), len(pods))
+	for _, p := range pods {
+		versions = append(versions, decision.PodVersion{
+			Name: p.GetName(), UID: p.GetUid(), ResourceVersion: p.GetResourceVersion(), Ready: p.GetReady(), WithinMinReady: p.GetSettling(),
+		})
+	}
+	return versions
 }

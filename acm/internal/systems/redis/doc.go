@@ -1,6 +1,7 @@
 // Package redis asks Redis servers for INFO, and their Sentinels for the master. A server's port is 6379, the
 // manifest's "port", or the pod's annotation assent.dev/redis-port. A Sentinel's port is 26379, or
-// assent.dev/sentinel-port. Write "none" as the port of a process that a pod does not have.
+// assent.dev/sentinel-port. Write "none" as the port of a process that a pod does not have. That is not needed
+// where the Sentinels have a set of their own, and its containers' images, names or commands say so.
 //
 // Only the Sentinels know the master. A master that was killed, frozen or cut off still calls itself master when it is
 // back. It accepts writes, which are lost when a Sentinel makes it a replica seconds later. So a server is the master

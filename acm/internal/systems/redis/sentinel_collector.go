@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"assent.dev/assent/acm/internal/model/decision"
@@ -11,6 +12,7 @@ import (
 	"assent.dev/assent/acm/internal/systems/common/collectorapi"
 	"assent.dev/assent/acm/internal/systems/common/election"
 	"assent.dev/assent/acm/internal/systems/redis/client"
+	"assent.dev/assent/operator/api/connection"
 )
 
 const (
@@ -26,6 +28,8 @@ type sentinelCollector struct {
 	application string
 	// known remembers which Sentinel a pod had last.
 	known map[string]string
+	// partOfSet remembers what the pods of each set run, for the time in which one is missing.
+	partOfSet map[string]connection.RedisPart
 	// shard is the one that was last seen with a master.
 	shard    *facts.Shard
 	election election.Tracker
@@ -35,7 +39,7 @@ type sentinelCollector struct {
 // Kind returns the constructor of collectors for servers with Sentinels. The credentials are below dir: see client.Secrets.
 func Kind(dir string) collectorapi.Kind {
 	return func(a decision.ApplicationRef, settings map[string]any) collectorapi.Collector {
-		c := &sentinelCollector{access: accessTo(dir, a, settings), application: a.Name, known: map[string]string{}}
+		c := &sentinelCollector{access: accessTo(dir, a, settings), application: a.Name, known: map[string]string{}, partOfSet: map[string]connection.RedisPart{}}
 		c.offsets.Window = collectorapi.MaxLag(settings)
 		return c
 	}
@@ -79,5 +83,28 @@ func (c *sentinelCollector) queryPods(ctx context.Context, s *facts.Snapshot) []
 			sentinel: process[client.Watch]{sentinels[pod], p.Annotations[sentinelAnnotation] == noPort},
 		})
 	}
+	c.markAbsentProcesses(s, targets)
 	return targets
+}
+
+// markAbsentProcesses handles an application whose Sentinels have a set of their own. A process that a set's containers do not show is
+// then absent, unless it answers. A Sentinel that has answered once in a pod counts as down when it is silent.
+func (c *sentinelCollector) markAbsentProcesses(s *facts.Snapshot, targets []*target) {
+	for _, p := range s.Pods().All() {
+		if !p.Missing() {
+			c.partOfSet[p.Set] = connection.RedisPart(p.RedisPart)
+		}
+	}
+	partOf := func(t *target) connection.RedisPart { return c.partOfSet[s.Pods().Get(t.pod).Set] }
+	if !slices.ContainsFunc(targets, func(t *target) bool { return partOf(t) == connection.OnlySentinel }) {
+		return
+	}
+	for _, t := range targets {
+		switch {
+		case partOf(t) == connection.OnlySentinel && t.server.Value == nil:
+			t.server.absent = true
+		case partOf(t) == connection.OnlyServer && t.sentinel.Value == nil && c.known[t.pod] == "":
+			t.sentinel.absent = true
+		}
+	}
 }

@@ -10,15 +10,20 @@
 {{- $container := first $pod.containers -}}
 {{- $_ := set $deployment.metadata "namespace" $root.Release.Namespace -}}
 {{- $_ = set $container "image" (include "assent.image" .) -}}
+{{- /* We do not own the repository assent on Docker Hub, so such images must be on the nodes. */ -}}
+{{- $_ = unset $container "imagePullPolicy" -}}
+{{- if eq $root.Values.image.repository "assent" }}{{ $_ = set $container "imagePullPolicy" "Never" }}{{ end -}}
 {{- with $root.Values.image.pullPolicy }}{{ $_ = set $container "imagePullPolicy" . }}{{ end -}}
 {{- $_ = include "assent.replicas" . | int | set $deployment.spec "replicas" -}}
 {{- range $field, $value := pick $values "priorityClassName" "topologySpreadConstraints" -}}
   {{- $_ = unset $pod $field -}}
   {{- if $value }}{{ $_ = set $pod $field $value }}{{ end -}}
 {{- end -}}
-{{- range $field := list "nodeSelector" "tolerations" "affinity" -}}
+{{- range $field := list "tolerations" "affinity" -}}
   {{- with index $values $field | default (index $root.Values $field) }}{{ $_ = set $pod $field . }}{{ end -}}
 {{- end -}}
+{{- /* The pods need Linux, whatever else selects their nodes. */ -}}
+{{- range $label, $value := $values.nodeSelector | default $root.Values.nodeSelector }}{{ $_ = set $pod.nodeSelector $label $value }}{{ end -}}
 {{- with $root.Values.imagePullSecrets }}{{ $_ = set $pod "imagePullSecrets" . }}{{ end -}}
 {{- with $values.resources -}}
   {{- /* GOMEMLIMIT keeps its share of the memory limit. */ -}}

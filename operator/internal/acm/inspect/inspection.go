@@ -50,15 +50,3 @@ func (c *Client) throughOperator(ctx context.Context, set *v1alpha1.LiStatefulSe
 
 // errOperatorSilent means that the API server has returned an Inspection without a status, since no webhook has filled it in.
 var errOperatorSilent = errors.New("the operator's webhook does not answer")
-
-// OperatorIsSilent reports whether no replica of the operator answers. It asks twice, since a single call may get lost.
-func (c *Client) OperatorIsSilent(ctx context.Context, set *v1alpha1.LiStatefulSet) bool {
-	for range 2 {
-		// Without a pod, the operator answers by itself, and does not wait for an ACM.
-		_, err := c.throughOperator(ctx, set, v1alpha1.InspectionSpec{Call: v1alpha1.InspectExplain})
-		if !errors.Is(err, errOperatorSilent) {
-			return false
-		}
-	}
-	return true
-}

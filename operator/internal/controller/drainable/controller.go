@@ -1,10 +1,12 @@
-// Package drainable writes the condition Drainable of each set. It previews drains, and never starts one.
+// Package drainable writes the conditions Drainable and DrainableIfEnforced. It previews drains, and never starts one.
 package drainable
 
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,11 +22,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/dryrun"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/operation"
+	"assent.dev/assent/operator/internal/wouldhold"
 )
 
 const (
@@ -35,11 +40,13 @@ const (
 
 // Controller checks each idle set every few minutes, and after a change of the set or its Policy.
 type Controller struct {
-	Client client.Client
-	Clock  clock.PassiveClock
+	// Condition says which of the two conditions it writes.
+	Condition plan.Condition
+	Client   client.Client
+	Clock    clock.PassiveClock
 	// Policies is true if the cache can watch Policies.
 	Policies bool
-	Preview  func(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
+	Preview  func(ctx context.Context, q plan.Condition, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
 	// suspicions has a plan.Suspicion for each set that this process has reconciled. Losing it only delays a write.
 	suspicions sync.Map
 }
@@ -52,7 +59,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	changed := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		return plan.Changed(e.ObjectOld.(*v1alpha1.LiStatefulSet), e.ObjectNew.(*v1alpha1.LiStatefulSet))
 	}}
-	b := builder.ControllerManagedBy(mgr).Named("drainable").WithOptions(controller.Options{MaxConcurrentReconciles: workers})
+	b := builder.ControllerManagedBy(mgr).Named(strings.ToLower(string(c.Condition))).WithOptions(controller.Options{MaxConcurrentReconciles: workers})
 	b = b.Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(delay, itself), builder.WithPredicates(changed))
 	if c.Policies {
 		notAtStart := predicate.Funcs{CreateFunc: func(e event.CreateEvent) bool { return !e.IsInInitialList }}
@@ -79,15 +86,22 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		c.suspicions.Delete(req)
 		return reconcile.Result{}, reads.Err
 	}
+	state := c.guardOf(ctx, reads, set)
+	if reads.Err != nil {
+		return reconcile.Result{}, reads.Err
+	}
+	if !c.Condition.AppliesTo(state) {
+		return c.applyPlan(ctx, req, set, c.Condition.Withdraw(set))
+	}
 	remembered, known := c.suspicions.LoadOrStore(req, plan.Suspicion{})
 	suspicion := remembered.(plan.Suspicion)
-	firstDelay := plan.FirstDelay(set, c.Clock.Now())
+	firstDelay := c.Condition.FirstDelay(set, c.Clock.Now())
 	if !known && firstDelay > 0 {
 		return reconcile.Result{RequeueAfter: firstDelay}, nil
 	}
 
 	found := plan.NotHeld()
-	if plan.HoldsDrains(set) {
+	if c.Condition.NeedsPreviews(state) {
 		application := kube.SetsOf(ctx, reads, set.ApplicationName())
 		if !plan.Idle(application, c.Clock.Now()) {
 			c.suspicions.Store(req, plan.Suspicion{})
@@ -99,8 +113,20 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		}
 		found = c.previewDrains(ctx, set, in, suspicion)
 	}
+	return c.applyPlan(ctx, req, set, c.Condition.Make(set, found, suspicion, c.Clock.Now()))
+}
 
-	p := plan.Make(set, found, suspicion, c.Clock.Now())
+// guardOf returns how the set is guarded. Only its Policy shows that a LiStatefulSet is observed.
+func (c *Controller) guardOf(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet) guarding.State {
+	var circumstances guarding.Circumstances
+	policy := &v1alpha1.Policy{}
+	if c.Policies && reads.Get(ctx, set.Spec.Policy, policy) {
+		circumstances.Policy = policy
+	}
+	return guarding.Of(set, circumstances)
+}
+
+func (c *Controller) applyPlan(ctx context.Context, req reconcile.Request, set *v1alpha1.LiStatefulSet, p plan.Plan) (reconcile.Result, error) {
 	if p.Conditions != nil {
 		updated := set.DeepCopy()
 		updated.Status.Conditions = p.Conditions
@@ -135,26 +161,53 @@ func (c *Controller) readApplication(ctx context.Context, reads *kube.Reads, set
 // count the first approval against the others.
 func (c *Controller) previewDrains(ctx context.Context, set *v1alpha1.LiStatefulSet, in operation.Input, suspicion plan.Suspicion) plan.Finding {
 	found := plan.Approved()
-	large := len(in.StatefulPods) > int(v1alpha1.BlockSize)
-	for i, pod := range plan.Sample(set, in.StatefulPods, suspicion, in.Now) {
+	pods := scheduledPods(set, in)
+	isLarge := len(in.StatefulPods) > int(v1alpha1.BlockSize)
+	for i, name := range c.Condition.Sample(set, slices.Collect(maps.Keys(pods)), suspicion, in.Now) {
 		var obstacle v1alpha1.Reason
-		if i == 0 || !large { // the planners read the whole application each time
-			obstacle = obstacleOf(in, pod)
+		switch {
+		case workload.FactsOf(set).Guard.Unheld:
+			obstacle = obstacleOfUnheld(set, in, pods[name])
+		case i == 0 || !isLarge: // the planners read the whole application each time
+			obstacle = obstacleOf(in, pods[name])
 		}
-		found = found.With(plan.OfPod(set, pod.Name, obstacle, c.Preview(ctx, set, pod.Name)))
-		if found.Conclusive() {
+		found = found.With(c.Condition.OfPod(set, name, obstacle, c.Preview(ctx, c.Condition, set, name)))
+		if c.Condition.IsAnsweredBy(found) {
 			break
 		}
 	}
 	return found
 }
 
+// scheduledPods returns the set's pods that are on a node, by name.
+func scheduledPods(set *v1alpha1.LiStatefulSet, in operation.Input) map[string]*corev1.Pod {
+	pods := map[string]*corev1.Pod{}
+	for i := range in.Pods {
+		if pod := &in.Pods[i]; pod.Labels[v1alpha1.LabelSet] == set.Name && pod.Spec.NodeName != "" {
+			pods[pod.Name] = pod
+		}
+	}
+	return pods
+}
+
 // obstacleOf returns what would keep the operator from asking the ACM, if the pod's node were drained.
-func obstacleOf(in operation.Input, pod *v1alpha1.StatefulPod) v1alpha1.Reason {
-	steps := dryrun.Drain(in, map[string]bool{pod.Status.Node: true})
+func obstacleOf(in operation.Input, pod *corev1.Pod) v1alpha1.Reason {
+	steps := dryrun.Drain(in, map[string]bool{pod.Spec.NodeName: true})
 	at := slices.IndexFunc(steps, func(s dryrun.Step) bool { return s.Pod == pod.Name && s.Type == v1alpha1.Disrupt })
 	if at < 0 {
 		return v1alpha1.Reason{}
 	}
 	return steps[at].Obstacle
+}
+
+// obstacleOfUnheld is obstacleOf for a pod in mode Observe. It has no StatefulPod, so the planners cannot be asked.
+func obstacleOfUnheld(set *v1alpha1.LiStatefulSet, in operation.Input, pod *corev1.Pod) v1alpha1.Reason {
+	if veto := workload.FactsOf(set).Veto; veto != nil {
+		return *veto
+	}
+	if wouldhold.RefusedByPDB(pod, in.PDBs) {
+		_, pdbs := workload.PDBsOf(pod, "", in.PDBs)
+		return workload.PDBRefusalReason(pdbs)
+	}
+	return v1alpha1.Reason{}
 }

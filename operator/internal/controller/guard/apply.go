@@ -18,10 +18,8 @@ import (
 
 // applyPlan writes the plan. Each write leaves the pods running, and the next reconcile plans the rest.
 func (c *Controller) applyPlan(ctx context.Context, in plan.Input, p plan.Plan) error {
-	if p.Annotation != nil {
-		if err := c.writeObservedAnnotation(ctx, in.Workload, p.Annotation); err != nil {
-			return err
-		}
+	if err := c.writeAnnotations(ctx, in.Workload, p); err != nil {
+		return err
 	}
 	if p.NotGuarded != "" {
 		event.Emit(c.deps.Events, in.Workload.Edited(), event.ReasonNotGuarded, p.NotGuarded)

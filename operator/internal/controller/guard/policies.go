@@ -20,7 +20,7 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/guard"
 )
 
-// The admission policy assent-observe-annotation limits the patches to one annotation.
+// The admission policy assent-observe-annotation limits the patches to two annotations.
 //
 // +kubebuilder:rbac:groups=apps,resources=statefulsets,verbs=patch
 
@@ -84,19 +84,37 @@ func (c *Controller) probePolicyHold(ctx context.Context, in *plan.Input) error 
 	return err
 }
 
-// writeObservedAnnotation sets AnnotationObserved on the workload to the policy's name, or removes it if the name is "".
-func (c *Controller) writeObservedAnnotation(ctx context.Context, w *plan.Workload, policy *string) error {
-	if *policy == "" {
-		policy = nil
+// writeAnnotations tells the admission policies about the workload's Policy.
+func (c *Controller) writeAnnotations(ctx context.Context, w *plan.Workload, p plan.Plan) error {
+	err := c.annotate(ctx, w, v1alpha1.AnnotationObserved, p.Annotation)
+	if kube.IsRefused(err) {
+		why := fmt.Sprintf("the mode cannot change, because the API server refuses the annotation %s: %v", v1alpha1.AnnotationObserved, err)
+		event.Emit(c.deps.Events, w.Edited(), event.ReasonGuardIncomplete, why)
+		return errors.New(why) // not wrapped: it is no refusal of the stand-in or of a Pod
 	}
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]*string{v1alpha1.AnnotationObserved: policy}}})
-	if err == nil {
-		err = c.deps.Writer.Patch(ctx, w.DeepCopy(), client.RawPatch(types.MergePatchType, patch))
-	}
-	if !kube.IsRefused(err) {
+	if err != nil {
 		return err
 	}
-	why := fmt.Sprintf("the mode cannot change, because the API server refuses the annotation %s: %v", v1alpha1.AnnotationObserved, err)
-	event.Emit(c.deps.Events, w.Edited(), event.ReasonGuardIncomplete, why)
-	return errors.New(why) // not wrapped: it is no refusal of the stand-in or of a Pod
+	err = c.annotate(ctx, w, v1alpha1.AnnotationUnansweredByPDB, p.UnansweredByPDB)
+	if kube.IsRefused(err) { // config/guards of an earlier release does that, and the guard works without the annotation
+		event.Emit(c.deps.Events, w.Edited(), event.ReasonGuardIncomplete, fmt.Sprintf(
+			"a change of the Policy's eviction.unanswered has no effect, because the API server refuses the annotation %s: %v", v1alpha1.AnnotationUnansweredByPDB, err))
+		return nil
+	}
+	return err
+}
+
+// annotate sets an annotation of the workload, or removes it if the value is "". It does nothing for nil.
+func (c *Controller) annotate(ctx context.Context, w *plan.Workload, key string, value *string) error {
+	if value == nil {
+		return nil
+	}
+	if *value == "" {
+		value = nil
+	}
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]*string{key: value}}})
+	if err != nil {
+		return err
+	}
+	return c.deps.Writer.Patch(ctx, w.DeepCopy(), client.RawPatch(types.MergePatchType, patch))
 }

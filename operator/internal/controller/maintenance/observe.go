@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/workload"
@@ -187,7 +188,7 @@ func isManagedPod(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, 
 	set := &v1alpha1.LiStatefulSet{}
 	found := reads.Get(ctx, pod.Name, &v1alpha1.StatefulPod{})
 	if !found && name != "" {
-		found = reads.Get(ctx, name, set) && !workload.FactsOf(set).Suspended
+		found = reads.Get(ctx, name, set) && workload.FactsOf(set).Guard.Mode != guarding.Suspended
 	}
 	return found && pod.Labels[v1alpha1.LabelGuard] != string(v1alpha1.HoldNone), reads.Err
 }

@@ -14,16 +14,20 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	ctrlevent "sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/policy"
 )
 
@@ -32,7 +36,7 @@ import (
 // assent-grants limits what the operator writes under them.
 //
 // +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=roles,resourceNames=assent-policy-secrets,verbs=get;create;patch;delete;escalate;bind
-// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=rolebindings,resourceNames=assent-policy-secrets;assent-policy-view,verbs=get;create;patch;delete
+// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=rolebindings,resourceNames=assent-policy-secrets;assent-policy-view,verbs=get;list;create;patch;delete
 // +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=clusterroles,resourceNames=view,verbs=bind
 
 const (
@@ -51,6 +55,8 @@ type Grants struct {
 	Live   client.Reader
 	// Account is the ACM's ServiceAccount.
 	Account types.NamespacedName
+	// Suspension knows the installation. It may be nil.
+	Suspension *kube.Suspension
 }
 
 // SetupWithManager starts the watches.
@@ -65,12 +71,32 @@ func (c *Grants) SetupWithManager(mgr ctrl.Manager) error {
 	}
 	return builder.ControllerManagedBy(mgr).Named("policy-grants").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.Policy{}, namespace, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
-		Watches(&v1alpha1.LiStatefulSet{}, namespace, builder.WithPredicates(secretsChanged)).Complete(c)
+		Watches(&v1alpha1.LiStatefulSet{}, namespace, builder.WithPredicates(secretsChanged)).
+		WatchesRawSource(source.Func(c.enqueueGranted)).Complete(c)
 }
 
-// Reconcile writes the Role and RoleBindings of one namespace. The Policies and sets that need them are their owners, so they are
-// garbage-collected with the last one, even while the operator is down.
+// enqueueGranted queues the namespaces that have a grant, since their last Policy may have gone while no operator ran.
+func (c *Grants) enqueueGranted(ctx context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+	if c.Suspension.State().Installation.UID == "" { // the garbage collector has removed those grants
+		return nil
+	}
+	bindings := &rbacv1.RoleBindingList{}
+	// RBAC admits a list that selects one of the rule's resourceNames (Kubernetes, "Referring to resources").
+	if err := c.Live.List(ctx, bindings, client.MatchingFields{"metadata.name": secretsGrant}); err != nil {
+		log.FromContext(ctx).Error(err, "cannot look for grants that are no longer needed; apply config/rbac")
+	}
+	for i := range bindings.Items {
+		queue.Add(kube.Request(bindings.Items[i].Namespace, secretsGrant))
+	}
+	return nil
+}
+
+// Reconcile writes the Role and RoleBindings of one namespace, and deletes them with the last Policy or set that needs them.
 func (c *Grants) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+	state := c.Suspension.State()
+	if mayBeUninstalled := state.Suspended && state.Installation.UID == ""; mayBeUninstalled { // a grant of now would outlast the uninstall
+		return reconcile.Result{RequeueAfter: resyncEvery}, nil
+	}
 	namespace := req.Namespace
 	reads := &kube.Reads{From: c.Client, Namespace: namespace}
 	policies := kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items
@@ -83,14 +109,24 @@ func (c *Grants) Reconcile(ctx context.Context, req reconcile.Request) (reconcil
 	if names := plan.Secrets(policies, sets); len(names) > 0 { // a rule without names would be for all Secrets
 		role.Rules = []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"secrets"}, Verbs: []string{"get"}, ResourceNames: names}}
 	}
-	viewers := ownerReferences("Policy", policies)
-	readers := slices.Concat(viewers, ownerReferences("LiStatefulSet", sets))
+	policyOwners := ownerReferences("Policy", policies)
+	viewers := ownersOfGrant(state.Installation, policyOwners)
+	readers := ownersOfGrant(state.Installation, slices.Concat(policyOwners, ownerReferences("LiStatefulSet", sets)))
 	err := errors.Join(c.writeGrant(ctx, role, readers), c.writeGrant(ctx, c.newRoleBinding(namespace, secretsGrant, "Role", secretsGrant), readers),
 		c.writeGrant(ctx, c.newRoleBinding(namespace, viewGrant, "ClusterRole", "view"), viewers))
 	if err != nil || len(readers) == 0 {
 		return reconcile.Result{}, err
 	}
 	return reconcile.Result{RequeueAfter: resyncEvery}, nil
+}
+
+// ownersOfGrant returns the installation, so that the garbage collector deletes the grant at an uninstall. Policies and sets outlast
+// that. They own the grant only for an operator that does not know its installation. A grant that none of them needs has no owner.
+func ownersOfGrant(installation workload.Installation, needing []metav1.OwnerReference) []metav1.OwnerReference {
+	if len(needing) == 0 || installation.UID == "" {
+		return needing
+	}
+	return []metav1.OwnerReference{installation.OwnerReference()}
 }
 
 func ownerReferences[T any, P interface {

@@ -13,6 +13,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
@@ -287,6 +288,9 @@ func (f *Finder) obstacleFor(pod string) Cause {
 
 // Status returns the set's status.cause. It returns nil for an idle set, and while steps only wait for their turn.
 func (f *Finder) Status() *v1alpha1.RootCause {
+	if workload.FactsOf(f.in.Set).Guard.Unheld {
+		return nil // whatever is wrong with it, nothing waits for Assent
+	}
 	var first Cause
 	for _, s := range f.samples {
 		first = moreSevere(first, f.RootCause(s.Pod, s))

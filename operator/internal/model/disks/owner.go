@@ -71,7 +71,7 @@ func (c *Cluster) ownerOf(pvc types.NamespacedName, node string) owner {
 		return o
 	}
 	facts := workload.FactsOf(set)
-	if facts.Observed || facts.Suspended || facts.DrainsPass {
+	if !facts.Guard.Holds(v1alpha1.HeldDrains) {
 		return o
 	}
 	o.protected = true

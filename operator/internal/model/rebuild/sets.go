@@ -21,7 +21,7 @@ func Refusal(set *v1alpha1.LiStatefulSet) string {
 		return fmt.Sprintf("the pods of %s belong to no guarded StatefulSet; replace a member through %s", set.Name, facts.Creator)
 	case facts.Owned:
 		return fmt.Sprintf("StatefulSet %s has an owner, such as an operator's resource; replace a member through that owner", set.Name)
-	case facts.Observed:
+	case facts.Guard.Unheld:
 		return fmt.Sprintf("Policy %s has mode Observe, and a rebuild needs an approval; set its mode to Enforce", set.Spec.Policy)
 	case len(set.Spec.VolumeClaimTemplates) == 0:
 		return fmt.Sprintf("StatefulSet %s has no volumeClaimTemplates; a restart gives a pod empty volumes", set.Name)

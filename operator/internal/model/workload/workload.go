@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/unknownfields"
 	"assent.dev/assent/operator/internal/plan/guard"
@@ -90,24 +91,21 @@ type Facts struct {
 	GuardLabel v1alpha1.Hold
 	// Refused is the API server's refusal of a write by the guard controller. Problem is a setting of the workload that has no effect.
 	Refused, Problem string
-	// Observed is true if no step needs an approval, and the pods have no StatefulPods. Suspended is true if that is because of
-	// a suspension, and not of mode Observe.
-	Observed, Suspended bool
-	// DrainsPass and RolloutsPass are true if the Policy's spec.holds leaves those steps out.
-	DrainsPass, RolloutsPass bool
+	// Guard is how the set is guarded, as far as the set itself shows.
+	Guard guarding.State
 	// TopDown is true during a rollout that can only update the highest old pod.
 	TopDown bool
 }
 
-// FactsOf returns the facts of a stand-in. For any other set, only Kind is set.
+// FactsOf returns the facts of a stand-in. For any other set, only Kind and Guard are set.
 func FactsOf(set *v1alpha1.LiStatefulSet) Facts {
+	state := guarding.Of(set, guarding.Circumstances{})
 	if !set.StandsIn() {
-		return Facts{Kind: "LiStatefulSet"}
+		return Facts{Kind: "LiStatefulSet", Guard: state}
 	}
 	g := set.Spec.Guards
 	return Facts{
 		Kind: g.Kind, Generation: g.Generation, Revision: g.Revision, Selector: g.Selector, GuardLabel: g.Hold, Refused: g.Refused, Problem: g.Problem,
-		Observed: guard.HoldsNothing(set), Suspended: guard.Suspended(set), Creator: guard.PodCreator(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto,
-		DrainsPass: !g.Held().Has(v1alpha1.HeldDrains), RolloutsPass: !g.Held().Has(v1alpha1.HeldRollouts), TopDown: g.TopDown,
+		Guard: state, Creator: guard.PodCreator(set), Owned: len(g.OwnedBy()) > 0, Veto: g.Veto, TopDown: g.TopDown,
 	}
 }

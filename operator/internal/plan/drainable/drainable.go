@@ -1,4 +1,4 @@
-// Package drainable decides the condition Drainable: whether the next drain of an idle set would be held, and why.
+// Package drainable decides the conditions Drainable and DrainableIfEnforced: whether the next drain of an idle set would be held, and why.
 package drainable
 
 import (
@@ -21,6 +21,7 @@ const (
 	reasonNotHeld     = "NotHeld"
 	reasonHeld        = "Held"
 	reasonPlannedHold = "PlannedHold"
+	reasonDenied      = "Denied"
 	reasonNoAnswer    = "NoAnswer"
 	reasonNoPreview   = "NoPreview"
 )
@@ -34,6 +35,8 @@ type Preview struct {
 	// Reasons are empty for an approval. Needs counts the preparations that they ask for.
 	Reasons []v1alpha1.Reason
 	Needs   int
+	// Denied is true if the verdict is deny.
+	Denied bool
 }
 
 // Finding is a value of the condition.
@@ -44,6 +47,8 @@ type Finding struct {
 	Pod     string `json:"pod,omitempty"`
 	Code    string `json:"code,omitempty"`
 	Message string `json:"message"`
+	// Checks are those of a Policy that would accept a denied drain, as JSON. They are empty if the rules name none.
+	Checks string `json:"checks,omitempty"`
 }
 
 // Approved is the finding when nothing would hold a drain.
@@ -56,47 +61,52 @@ func NotHeld() Finding {
 	return Finding{Status: metav1.ConditionTrue, Reason: reasonNotHeld, Message: "drains do not wait for the policy"}
 }
 
-// HoldsDrains reports whether drains of the set wait for its policy.
-func HoldsDrains(set *v1alpha1.LiStatefulSet) bool {
-	facts := workload.FactsOf(set)
-	return !facts.Observed && !facts.DrainsPass
-}
-
 // Planned reports whether the hold is intended, or ends at a known time.
 func (f Finding) Planned() bool { return f.Reason == reasonPlannedHold }
 
-// Conclusive reports whether the answers about other pods cannot change the finding.
-func (f Finding) Conclusive() bool { return f.Status != metav1.ConditionTrue && !f.Planned() }
+// Denied reports whether the drain would wait until a person decides. Only IfEnforced tells that from other holds.
+func (f Finding) Denied() bool { return f.Reason == reasonDenied }
 
-// With combines the finding so far with that for one more pod. Any finding replaces True. A fault replaces a planned hold,
-// so that a closed window hides no sick member.
+// severity orders findings. A fault ranks above a planned hold, so that a closed window hides no sick member.
+func (f Finding) severity() int {
+	return slices.Index([]string{reasonPlannedHold, reasonHeld, reasonNoPreview, reasonNoAnswer, reasonDenied}, f.Reason)
+}
+
+// With returns the worse of the finding so far and that for one more pod, or the first of two that are equally bad.
 func (f Finding) With(next Finding) Finding {
-	if f.Status == metav1.ConditionTrue || next.Conclusive() {
+	if next.severity() > f.severity() {
 		return next
 	}
 	return f
 }
+
+// checksIntroduction stands between a finding's message and its Checks.
+const checksIntroduction = "; to accept that, give the Policy these checks: "
 
 // Text is the condition's message.
 func (f Finding) Text() string {
 	if f.Status != metav1.ConditionFalse {
 		return f.Message
 	}
-	return fmt.Sprintf("%s: %s: %s", f.Pod, f.Code, f.Message)
+	text := fmt.Sprintf("%s: %s: %s", f.Pod, f.Code, f.Message)
+	if f.Checks != "" {
+		text += checksIntroduction + f.Checks
+	}
+	return text
 }
 
 // storedFinding returns the set's condition; nil if it has none.
-func storedFinding(set *v1alpha1.LiStatefulSet) *Finding {
-	c := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionDrainable)
-	if c == nil {
+func (c Condition) storedFinding(set *v1alpha1.LiStatefulSet) *Finding {
+	stored := meta.FindStatusCondition(set.Status.Conditions, string(c))
+	if stored == nil {
 		return nil
 	}
-	f := &Finding{Status: c.Status, Reason: c.Reason, Message: c.Message}
-	parts := strings.SplitN(c.Message, ": ", 3)
-	if c.Status == metav1.ConditionFalse && len(parts) == 3 {
+	f := &Finding{Status: stored.Status, Reason: stored.Reason, Message: stored.Message}
+	parts := strings.SplitN(stored.Message, ": ", 3)
+	if stored.Status == metav1.ConditionFalse && len(parts) == 3 {
 		f.Pod = parts[0]
 		f.Code = parts[1]
-		f.Message = parts[2]
+		f.Message, f.Checks, _ = strings.Cut(parts[2], checksIntroduction)
 	}
 	return f
 }
@@ -104,7 +114,7 @@ func storedFinding(set *v1alpha1.LiStatefulSet) *Finding {
 // Current returns the set's condition for the metric and the plugin. It returns nil while the condition is absent or may be
 // outdated: an Operation is open, or a pod has become unavailable.
 func Current(set *v1alpha1.LiStatefulSet) *Finding {
-	f := storedFinding(set)
+	f := AsItIs.storedFinding(set)
 	if f == nil || hasOperations(set) {
 		return nil
 	}
@@ -115,13 +125,16 @@ func Current(set *v1alpha1.LiStatefulSet) *Finding {
 	return f
 }
 
+// Forecast returns what mode Enforce would do about the drain of an observed set. It is nil until the operator has previewed all pods.
+func Forecast(set *v1alpha1.LiStatefulSet) *Finding { return IfEnforced.storedFinding(set) }
+
 // podName matches the name of a numbered pod, such as db-1.
 var podName = regexp.MustCompile(`\b[a-z][a-z0-9-]*-\d+\b`)
 
 // sameAs reports whether two findings differ at most in wording. A message may count seconds or bytes, which must cause no write.
 // The pods that it names do count, since a person would otherwise repair the wrong member.
 func (f Finding) sameAs(other Finding) bool {
-	sameHold := f.Reason == other.Reason && f.Pod == other.Pod && f.Code == other.Code
+	sameHold := f.Reason == other.Reason && f.Pod == other.Pod && f.Code == other.Code && f.Checks == other.Checks
 	if !sameHold || f.Status != metav1.ConditionFalse {
 		return sameHold
 	}
@@ -129,7 +142,7 @@ func (f Finding) sameAs(other Finding) bool {
 }
 
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.
-func OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p Preview) Finding {
+func (c Condition) OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p Preview) Finding {
 	holds := p.lastingReasons(workload.FactsOf(set).Owned)
 	if obstacleWouldLast(set, obstacle) {
 		holds = append(holds, obstacle)
@@ -141,6 +154,8 @@ func OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p 
 		return Finding{Status: metav1.ConditionUnknown, Reason: reasonNoPreview, Message: "the set's ACM does not implement Preview"}
 	case failure != "":
 		return Finding{Status: metav1.ConditionUnknown, Reason: reasonNoAnswer, Message: "no answer from the ACM: " + failure}
+	case c == IfEnforced && len(p.denials()) > 0:
+		return deniedFinding(pod, p.denials())
 	case firstUnplanned >= 0:
 		return heldFinding(reasonHeld, pod, holds[firstUnplanned])
 	case len(holds) > 0:
@@ -153,6 +168,26 @@ func OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p 
 func heldFinding(reason, pod string, why v1alpha1.Reason) Finding {
 	code := strings.ReplaceAll(why.Code, ": ", ":") // storedFinding splits the message there
 	return Finding{Status: metav1.ConditionFalse, Reason: reason, Pod: pod, Code: code, Message: why.Message}
+}
+
+// deniedFinding returns the finding that the drain of the pod would wait for a person's decision.
+func deniedFinding(pod string, denials []v1alpha1.Reason) Finding {
+	f := heldFinding(reasonDenied, pod, denials[0])
+	for _, r := range denials {
+		f.Checks = MergeChecks(f.Checks, acmrequest.MeaningOf(r).Setting)
+	}
+	return f
+}
+
+// denials returns the policy's reasons that no repair and no wait ends. A rule that denies need not declare that.
+func (p Preview) denials() []v1alpha1.Reason {
+	declared := slices.DeleteFunc(slices.Clone(p.Reasons), func(r v1alpha1.Reason) bool {
+		return !acmrequest.ByPolicy(r) || acmrequest.MeaningOf(r).Ends != v1alpha1.EndsWithDecision
+	})
+	if len(declared) == 0 && p.Denied {
+		return p.Reasons[:min(len(p.Reasons), 1)]
+	}
+	return declared
 }
 
 func isPlanned(r v1alpha1.Reason) bool { return acmrequest.MeaningOf(r).Ends == v1alpha1.EndsAsPlanned }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -37,7 +38,7 @@ func standIn(g v1alpha1.Guards) *v1alpha1.LiStatefulSet {
 }
 
 func with(set *v1alpha1.LiStatefulSet, f Finding) *v1alpha1.LiStatefulSet {
-	set.Status.Conditions = Make(set, f, Suspicion{Since: noon.Add(-confirmFor)}, noon).Conditions
+	set.Status.Conditions = AsItIs.Make(set, f, Suspicion{Since: noon.Add(-confirmFor)}, noon).Conditions
 	return set
 }
 
@@ -94,49 +95,52 @@ func TestOfPod(t *testing.T) {
 			if c.owned {
 				set = standIn(v1alpha1.Guards{Owners: &[]metav1.OwnerReference{{Kind: "Cluster", Name: "db"}}})
 			}
-			f := OfPod(set, "db-0", c.obstacle, c.preview)
+			f := AsItIs.OfPod(set, "db-0", c.obstacle, c.preview)
 			require.Equal(t, c.want, fmt.Sprintf("%s %s %s", f.Status, f.Reason, f.Code))
 		})
 	}
 }
 
 func TestWith(t *testing.T) {
-	window := OfPod(idleSet(), "db-1", v1alpha1.Reason{}, deferred(0, "window.closed"))
+	window := AsItIs.OfPod(idleSet(), "db-1", v1alpha1.Reason{}, deferred(0, "window.closed"))
 	require.Equal(t, lagging(""), Approved().With(Approved()).With(lagging("")))
 	require.Equal(t, window, Approved().With(window).With(Approved()))
 	require.Equal(t, lagging(""), window.With(lagging("")))
 }
 
 func TestHoldsDrains(t *testing.T) {
-	require.True(t, HoldsDrains(idleSet()))
-	require.True(t, HoldsDrains(standIn(v1alpha1.Guards{Holds: &v1alpha1.Holds{v1alpha1.HeldDrains}})))
-	require.False(t, HoldsDrains(standIn(v1alpha1.Guards{Holds: &v1alpha1.Holds{v1alpha1.HeldRollouts}})))
-	require.False(t, HoldsDrains(standIn(v1alpha1.Guards{Hold: v1alpha1.HoldNone})))
+	holdsDrains := func(set *v1alpha1.LiStatefulSet) bool {
+		return AsItIs.NeedsPreviews(guarding.Of(set, guarding.Circumstances{}))
+	}
+	require.True(t, holdsDrains(idleSet()))
+	require.True(t, holdsDrains(standIn(v1alpha1.Guards{Holds: &v1alpha1.Holds{v1alpha1.HeldDrains}})))
+	require.False(t, holdsDrains(standIn(v1alpha1.Guards{Holds: &v1alpha1.Holds{v1alpha1.HeldRollouts}})))
+	require.False(t, holdsDrains(standIn(v1alpha1.Guards{Hold: v1alpha1.HoldNone})))
 }
 
 func TestMake(t *testing.T) {
 	t.Run("true_at_once_and_sorted", func(t *testing.T) {
-		p := Make(idleSet(), Approved(), Suspicion{}, noon)
+		p := AsItIs.Make(idleSet(), Approved(), Suspicion{}, noon)
 		require.Equal(t, v1alpha1.ConditionDrainable, p.Conditions[0].Type)
 	})
 	t.Run("healthy_set_causes_no_write", func(t *testing.T) {
 		set := with(idleSet(), Approved())
-		cold := Make(set, OfPod(set, "db-0", v1alpha1.Reason{}, deferred(0, "facts.missing")), Suspicion{}, noon)
+		cold := AsItIs.Make(set, AsItIs.OfPod(set, "db-0", v1alpha1.Reason{}, deferred(0, "facts.missing")), Suspicion{}, noon)
 		require.Nil(t, cold.Conditions)
-		warm := Make(set, Approved(), cold.Suspicion, noon.Add(cold.Again))
+		warm := AsItIs.Make(set, Approved(), cold.Suspicion, noon.Add(cold.Again))
 		require.Nil(t, warm.Conditions)
 		require.Zero(t, warm.Suspicion)
-		next := Make(set, Approved(), Suspicion{}, noon.Add(cold.Again+warm.Again))
+		next := AsItIs.Make(set, Approved(), Suspicion{}, noon.Add(cold.Again+warm.Again))
 		require.Equal(t, checkEvery, next.Again)
 	})
 	t.Run("hold_is_written_once_it_lasts", func(t *testing.T) {
 		set := with(idleSet(), Approved())
 		now := noon
-		p := Make(set, lagging("not caught up: db-1"), Suspicion{}, now)
+		p := AsItIs.Make(set, lagging("not caught up: db-1"), Suspicion{}, now)
 		for p.Conditions == nil {
 			require.LessOrEqual(t, p.Again, maxRetry)
 			now = now.Add(p.Again)
-			p = Make(set, lagging("not caught up: db-1"), p.Suspicion, now)
+			p = AsItIs.Make(set, lagging("not caught up: db-1"), p.Suspicion, now)
 		}
 		require.Equal(t, 12*time.Second, now.Sub(noon))
 		require.Equal(t, "db-0: caught_up.lagging: not caught up: db-1", p.Conditions[0].Message)
@@ -144,17 +148,17 @@ func TestMake(t *testing.T) {
 	})
 	t.Run("facts_that_are_on_their_way_get_longer", func(t *testing.T) {
 		set := with(idleSet(), Approved())
-		listing := OfPod(set, "db-0", v1alpha1.Reason{}, deferred(0, "facts.behind"))
-		require.Nil(t, Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor-time.Second)).Conditions)
-		require.NotNil(t, Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor)).Conditions)
+		listing := AsItIs.OfPod(set, "db-0", v1alpha1.Reason{}, deferred(0, "facts.behind"))
+		require.Nil(t, AsItIs.Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor-time.Second)).Conditions)
+		require.NotNil(t, AsItIs.Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor)).Conditions)
 	})
 	t.Run("numbers_cause_no_write", func(t *testing.T) {
 		set := with(idleSet(), lagging("db-1 is 12 s behind"))
-		require.Nil(t, Make(set, lagging("db-1 is 72 s behind"), Suspicion{Since: noon}, noon.Add(time.Hour)).Conditions)
+		require.Nil(t, AsItIs.Make(set, lagging("db-1 is 72 s behind"), Suspicion{Since: noon}, noon.Add(time.Hour)).Conditions)
 	})
 	t.Run("another_member_does", func(t *testing.T) {
 		set := with(idleSet(), lagging("db-1 is 12 s behind"))
-		require.NotNil(t, Make(set, lagging("db-2 is 12 s behind"), Suspicion{Since: noon}, noon.Add(time.Hour)).Conditions)
+		require.NotNil(t, AsItIs.Make(set, lagging("db-2 is 12 s behind"), Suspicion{Since: noon}, noon.Add(time.Hour)).Conditions)
 	})
 }
 
@@ -194,26 +198,24 @@ func TestCurrent(t *testing.T) {
 }
 
 func TestSample(t *testing.T) {
-	pods := make([]v1alpha1.StatefulPod, 100)
+	pods := make([]string, 100)
 	for i := range pods {
-		pods[i].Name = fmt.Sprint("db-", i)
-		pods[i].Spec.Set = "db"
-		pods[i].Status.Node = "n1"
+		pods[i] = fmt.Sprint("db-", i)
 	}
 	t.Run("pods_take_turns", func(t *testing.T) {
 		seen := map[string]bool{}
 		for round := range 13 {
-			sample := Sample(idleSet(), pods, Suspicion{}, noon.Add(time.Duration(round)*checkEvery))
+			sample := AsItIs.Sample(idleSet(), pods, Suspicion{}, noon.Add(time.Duration(round)*checkEvery))
 			require.Len(t, sample, maxPods)
 			for _, p := range sample {
-				seen[p.Name] = true
+				seen[p] = true
 			}
 		}
 		require.Len(t, seen, len(pods))
 	})
 	t.Run("held_pod_comes_first", func(t *testing.T) {
 		set := with(idleSet(), heldFinding(reasonHeld, "db-2", v1alpha1.Reason{Code: "a.b"}))
-		require.Equal(t, []*v1alpha1.StatefulPod{&pods[2], &pods[0], &pods[1]}, Sample(set, pods[:3], Suspicion{}, noon))
-		require.Equal(t, "db-77", Sample(set, pods, Suspicion{Pod: "db-77"}, noon)[0].Name)
+		require.Equal(t, []string{"db-2", "db-0", "db-1"}, AsItIs.Sample(set, pods[:3], Suspicion{}, noon))
+		require.Equal(t, "db-77", AsItIs.Sample(set, pods, Suspicion{Pod: "db-77"}, noon)[0])
 	})
 }

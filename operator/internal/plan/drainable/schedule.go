@@ -53,7 +53,7 @@ func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 	facts := workload.FactsOf(set)
 	ready := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionReady)
 	switch {
-	case facts.Observed, hasOperations(set) && set.Status.Cause != nil && set.Status.Cause.Stuck:
+	case facts.Guard.Unheld, hasOperations(set) && set.Status.Cause != nil && set.Status.Cause.Stuck:
 		return false
 	case ready == nil, set.Status.ObservedGeneration != set.Generation, hasOperations(set):
 		return true
@@ -62,7 +62,7 @@ func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 		return since != nil && now.Sub(since.Time) < restartTime
 	}
 	justReady := now.Sub(ready.LastTransitionTime.Time) < ownersPause
-	return facts.RolloutsPass && justReady && storedFinding(set) != nil
+	return !facts.Guard.Holds(v1alpha1.HeldRollouts) && justReady && AsItIs.storedFinding(set) != nil
 }
 
 // checkPeriod numbers the periods of checkEvery, and returns the time until the next one. Each application has its own offset, which
@@ -77,18 +77,19 @@ func checkPeriod(set *v1alpha1.LiStatefulSet, now time.Time) (number int64, rema
 
 // FirstDelay returns how long a new leader waits before it checks the set, so that it does not check all sets at once.
 // A set without the condition is checked at once.
-func FirstDelay(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
-	f := storedFinding(set)
+func (c Condition) FirstDelay(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
+	f := c.storedFinding(set)
 	if f == nil {
 		return 0
 	}
-	return f.nextCheck(set, now)
+	return c.nextCheck(*f, set, now)
 }
 
 // nextCheck returns the delay until the next check: the rest of the period, or at most checkFaultEvery after a fault.
-func (f Finding) nextCheck(set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
+// A trial is checked that often too, since the ACM collects its facts anyway.
+func (c Condition) nextCheck(f Finding, set *v1alpha1.LiStatefulSet, now time.Time) time.Duration {
 	_, remaining := checkPeriod(set, now)
-	if f.Reason == reasonHeld || f.Reason == reasonNoAnswer {
+	if c == IfEnforced || f.Reason == reasonHeld || f.Reason == reasonNoAnswer {
 		return min(remaining, checkFaultEvery)
 	}
 	return remaining
@@ -100,33 +101,31 @@ type Suspicion struct {
 	Since time.Time
 }
 
-// Sample returns the pods to preview, in order. The pod that was held last comes first, so that the message keeps naming it.
-// The other pods of a large set take turns.
-func Sample(set *v1alpha1.LiStatefulSet, all []v1alpha1.StatefulPod, suspicion Suspicion, now time.Time) []*v1alpha1.StatefulPod {
-	var pods []*v1alpha1.StatefulPod
-	for i := range all {
-		if all[i].Spec.Set == set.Name && all[i].Status.Node != "" {
-			pods = append(pods, &all[i])
-		}
+// Sample returns the names of the pods to preview, in order. The pod that was held last comes first, so that the message keeps naming
+// it. For AsItIs, the other pods of a large set take turns.
+func (c Condition) Sample(set *v1alpha1.LiStatefulSet, scheduledPods []string, suspicion Suspicion, now time.Time) []string {
+	pods := slices.Sorted(slices.Values(scheduledPods))
+	limit := maxPods
+	if c == IfEnforced {
+		limit = len(pods)
 	}
-	slices.SortFunc(pods, func(a, b *v1alpha1.StatefulPod) int { return strings.Compare(a.Name, b.Name) })
 
 	lastHeld := suspicion.Pod
-	written := storedFinding(set)
+	written := c.storedFinding(set)
 	if lastHeld == "" && written != nil {
 		lastHeld = written.Pod
 	}
-	var sample []*v1alpha1.StatefulPod
-	lastHeldAt := slices.IndexFunc(pods, func(p *v1alpha1.StatefulPod) bool { return p.Name == lastHeld })
+	var sample []string
+	lastHeldAt := slices.Index(pods, lastHeld)
 	if lastHeldAt >= 0 {
 		sample = append(sample, pods[lastHeldAt])
 	}
 	start := 0
-	if len(pods) > maxPods {
+	if len(pods) > limit {
 		number, _ := checkPeriod(set, now)
 		start = int(number * maxPods % int64(len(pods)))
 	}
-	for i := range min(len(pods), maxPods) {
+	for i := range min(len(pods), limit) {
 		next := (start + i) % len(pods)
 		if next != lastHeldAt {
 			sample = append(sample, pods[next])
@@ -145,10 +144,10 @@ type Plan struct {
 }
 
 // Make compares a finding with the set's condition. It plans True at once, and any other value once it has lasted.
-func Make(set *v1alpha1.LiStatefulSet, found Finding, suspicion Suspicion, now time.Time) Plan {
-	written := storedFinding(set)
+func (c Condition) Make(set *v1alpha1.LiStatefulSet, found Finding, suspicion Suspicion, now time.Time) Plan {
+	written := c.storedFinding(set)
 	if written != nil && written.sameAs(found) {
-		return Plan{Again: found.nextCheck(set, now)}
+		return Plan{Again: c.nextCheck(found, set, now)}
 	}
 	if suspicion.Since.IsZero() {
 		suspicion.Since = now
@@ -161,12 +160,12 @@ func Make(set *v1alpha1.LiStatefulSet, found Finding, suspicion Suspicion, now t
 	}
 	conditions := slices.Clone(set.Status.Conditions)
 	meta.SetStatusCondition(&conditions, metav1.Condition{
-		Type: v1alpha1.ConditionDrainable, Status: found.Status, Reason: found.Reason, Message: found.Text(),
+		Type: string(c), Status: found.Status, Reason: found.Reason, Message: found.Text(),
 		LastTransitionTime: metav1.NewTime(now.Truncate(time.Second)),
 	})
 	// The set's controller sorts them, and would write the status once more for that.
 	slices.SortFunc(conditions, func(a, b metav1.Condition) int { return strings.Compare(a.Type, b.Type) })
-	return Plan{Conditions: conditions, Again: found.nextCheck(set, now)}
+	return Plan{Conditions: conditions, Again: c.nextCheck(found, set, now)}
 }
 
 // Changed reports whether an update of the set may change its condition.

@@ -88,6 +88,9 @@ var busyByDefault = map[string][]v1alpha1.OwnerStatus{
 	"scylla.scylladb.com":               {statusSign("upgrade.state", "PreHooks", "RolloutInit", "RolloutRun", "PostHooks")},
 }
 
+// KnowsStatusOf reports whether Assent knows by default when an operator of the API group is busy.
+func KnowsStatusOf(group string) bool { return busyByDefault[group] != nil }
+
 // addVeto writes why drains wait, and since when the owner is busy. After vetoTTL it removes the veto, and keeps that time.
 // A final veto never expires.
 func addVeto(in Input, g *v1alpha1.Guards) {

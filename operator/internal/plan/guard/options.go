@@ -78,6 +78,9 @@ var options = map[string]option{
 	"eviction.unanswered":       choiceOption(func(s *spec) *v1alpha1.UnansweredMode { return &ensureAllocated(&s.Eviction).Unanswered }, "Refuse", "PDB"),
 }
 
+// forAdmissionPolicies are the annotations of a workload that are no options. config/guards reads them.
+var forAdmissionPolicies = []string{v1alpha1.AnnotationConfirmReplicas, v1alpha1.AnnotationObserved, v1alpha1.AnnotationUnansweredByPDB}
+
 // ownPodsOnly are the fields that work only where Assent creates the pods.
 var ownPodsOnly = []string{"canaries", "swap", "reservedIndices", "scaleIn", "update", "identity", "restore", "trafficDrain"}
 
@@ -137,7 +140,7 @@ func readOption(name, value, workload string, into *spec) (problem string) {
 		return ""
 	case known:
 		return fmt.Sprintf("write %s, not %.40q", o.want, value)
-	case optionPrefix+name == v1alpha1.AnnotationConfirmReplicas, optionPrefix+name == v1alpha1.AnnotationObserved: // config/guards reads them
+	case slices.Contains(forAdmissionPolicies, optionPrefix+name):
 		return ""
 	case slices.Contains(ownPodsOnly, field):
 		return fmt.Sprintf("%s needs pods that Assent creates itself; to get them, run: kubectl assent take-over %s", field, workload)

@@ -85,7 +85,8 @@ func modeRank(p *v1alpha1.Policy) int {
 	return 0
 }
 
-func (all Policies) findByName(name string) *v1alpha1.Policy {
+// Named returns the Policy of that name, or nil.
+func (all Policies) Named(name string) *v1alpha1.Policy {
 	if at := slices.IndexFunc(all, func(p v1alpha1.Policy) bool { return p.Name == name }); at >= 0 {
 		return &all[at]
 	}

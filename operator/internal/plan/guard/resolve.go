@@ -43,7 +43,7 @@ func (w *Workload) Resolve(policies Policies, set *v1alpha1.LiStatefulSet) {
 	w.resolved = w.resolveByTargets(policies, set)
 	r := &w.resolved
 	standInHolds := set.StandsIn() && !Observes(set)
-	p := policies.findByName(w.Policy())
+	p := policies.Named(w.Policy())
 	if p != nil {
 		r.options = p.Spec.GuardOptions
 	}
@@ -182,7 +182,7 @@ func (w *Workload) readOptions(into *spec) (problems []string) {
 		e := ensureAllocated(&into.Eviction)
 		e.PDB = v1alpha1.PDBNone
 		e.Unanswered = v1alpha1.UnansweredPDB
-	case w.resolved.holds != nil:
+	case w.resolved.holds != nil && w.mayHaveOperator():
 		// An operator may add and remove a PDB of its own at any time, and Kubernetes evicts no pod that has two.
 		e := ensureAllocated(&into.Eviction)
 		e.PDB = cmp.Or(e.PDB, v1alpha1.PDBNone)
@@ -194,6 +194,11 @@ func (w *Workload) readOptions(into *spec) (problems []string) {
 		problems = append(problems, w.resolved.problem)
 	}
 	return problems
+}
+
+// mayHaveOperator reports whether something else may run the workload: it has an owner, or its rollouts are left to another.
+func (w *Workload) mayHaveOperator() bool {
+	return len(w.GetOwnerReferences()) > 0 || !w.HoldsBack(v1alpha1.HeldRollouts)
 }
 
 // scaleInDeletesPVCs reports whether a StatefulSet's scale-in deletes PVCs.

@@ -187,3 +187,24 @@ func TestPolicyOptions(t *testing.T) {
 		})
 	}
 }
+
+func TestThePolicysUnansweredReachesTheAdmissionPolicy(t *testing.T) {
+	leavesItToPDB := func(p *v1alpha1.Policy) { p.Spec.Eviction = &v1alpha1.Eviction{Unanswered: v1alpha1.UnansweredPDB} }
+	in := running(selected(t, withLabel))
+	require.Equal(t, new("a"), under(t, &in, targeting("a", leavesItToPDB)).UnansweredByPDB)
+	in.Workload.SetAnnotations(map[string]string{v1alpha1.AnnotationUnansweredByPDB: "a"})
+	require.Zero(t, Make(in))
+	require.Empty(t, in.Set.Spec.Guards.Problem)
+	require.Equal(t, new(""), under(t, &in, targeting("a")).UnansweredByPDB)
+}
+
+func TestATargetWithoutAnOperatorGetsAPDB(t *testing.T) {
+	asInATrial := func(p *v1alpha1.Policy) {
+		p.Spec.Holds = v1alpha1.Holds{v1alpha1.HeldDrains, v1alpha1.HeldRollouts, v1alpha1.HeldScaleIns}
+	}
+	w := selected(t, nil)
+	w.Resolve(Policies{targeting("a", asInATrial)}, nil)
+	require.Nil(t, w.Options().Spec.Eviction)
+	w.SetOwnerReferences([]metav1.OwnerReference{{Kind: "Cluster", Name: "db"}})
+	require.Equal(t, v1alpha1.PDBNone, w.Options().Spec.Eviction.PDB)
+}

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -26,9 +27,6 @@ func Suspended(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.SuspendedSince != nil
 }
 
-// HoldsNothing reports whether the set is a stand-in whose pods Kubernetes alone handles.
-func HoldsNothing(set *v1alpha1.LiStatefulSet) bool { return Observes(set) || Suspended(set) }
-
 // planWhileSuspended plans for a guarded workload during a suspension. Unlike mode Observe, it keeps the stand-in and all labels as they
 // are. So PVCs stay protected, undos stay recorded, and the API server holds the pods again at a resume, even without the operator.
 func planWhileSuspended(in Input, members []member) Plan {
@@ -37,7 +35,7 @@ func planWhileSuspended(in Input, members []member) Plan {
 	suspendStandIn(in, set)
 	if in.Set == nil || !equality.Semantic.DeepEqual(set.Spec, in.Set.Spec) || !equality.Semantic.DeepEqual(set.ObjectMeta, in.Set.ObjectMeta) {
 		p := Plan{StandIn: set}
-		if in.Set != nil && !HoldsNothing(in.Set) {
+		if in.Set != nil && !guarding.Of(in.Set, guarding.Circumstances{}).Unheld {
 			p.Suspended = strings.Join(slices.Insert(Leftovers(in.Set, in.Policies), 0, SuspendedText), "; ")
 		}
 		return p

@@ -99,6 +99,22 @@ func SuccessorLabels(standIn *v1alpha1.LiStatefulSet, s *v1alpha1.StatefulPod, p
 	return member{pod: pod, index: s.Spec.Index, statefulPod: s}.wantedPodLabels(standIn, revision)
 }
 
+// ObservedPodLabels returns all labels of a Pod that an observed StatefulSet is creating, or nil for any other Pod. The next step may
+// follow as soon as the Pod is Ready, and without the labels the ACM would take its member for down.
+func ObservedPodLabels(standIn *v1alpha1.LiStatefulSet, pod *corev1.Pod) map[string]string {
+	workload := metav1.GetControllerOfNoCopy(standIn)
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if !Observes(standIn) || workload == nil || owner == nil || owner.UID != workload.UID {
+		return nil
+	}
+	ordinal, err := strconv.ParseUint(strings.TrimPrefix(pod.Name, standIn.Name+"-"), 10, 31)
+	revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
+	if err != nil || revision == "" {
+		return nil
+	}
+	return member{pod: pod, index: int32(ordinal)}.wantedPodLabels(standIn, revision)
+}
+
 // lacksPVCs reports whether a member mounts a PVC of the workload that the input does not have. A Pod may have our labels from its
 // creation on, while its new PVC has none, and so is in no cache.
 func lacksPVCs(in Input, members []member) bool {

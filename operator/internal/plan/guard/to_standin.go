@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -37,6 +38,21 @@ const NoEvictionRule = "config/guards/evictions.yaml is not in force, so evictio
 // NoEvictionWebhook is the problem of an API server that does not ask the eviction webhook, or gets no answer.
 const NoEvictionWebhook = "the webhook evictions.assent.dev does not answer the API server, so the policy is asked about no eviction; " +
 	"apply config/default, and check that the API server reaches the operator and trusts its CA"
+
+// NoStatefulSetWatch is the problem of an API server from which all of config/guards was deleted once.
+const NoStatefulSetWatch = "the API server does not see this StatefulSet's label, so it holds a pod only once the operator has labeled that pod; " +
+	"it stops watching StatefulSets when all of config/guards is deleted, so restart the API server"
+
+// watchDelay is longer than a working API server takes to see a new label.
+const watchDelay = 20 * time.Second
+
+// lacksStatefulSetWatch reports whether the API server has not found a labeled StatefulSet for longer than watchDelay.
+func lacksStatefulSetWatch(in Input, hold v1alpha1.Hold) bool {
+	if in.Workload.statefulSet == nil || in.Set == nil || in.Hold != v1alpha1.HoldByPod || hold != v1alpha1.HoldByPod {
+		return false
+	}
+	return in.Set.Spec.Guards.Hold == v1alpha1.HoldByPod && in.Now.Sub(in.Set.CreationTimestamp.Time) > watchDelay
+}
 
 // toStandIn returns the LiStatefulSet that mirrors the workload's desired state. It keeps the stand-in's annotations, since an override is
 // written there.
@@ -79,6 +95,9 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	}
 	if part := in.describeMissingPart(); part != "" {
 		problems = append(problems, part)
+	}
+	if lacksStatefulSetWatch(in, g.Hold) {
+		problems = append(problems, NoStatefulSetWatch)
 	}
 	if in.Set != nil {
 		g.Refused = in.Set.Spec.Guards.Refused

@@ -16,7 +16,7 @@ func awaitsRestore(in Input) bool {
 	if !restored || in.Workload.Asks() {
 		return false
 	}
-	p := in.Policies.findByName(in.Set.Spec.Guards.TargetedBy)
+	p := in.Policies.Named(in.Set.Spec.Guards.TargetedBy)
 	if p == nil {
 		return true // the Policy is not restored yet
 	}
@@ -41,7 +41,7 @@ func awaitsSuccessor(in Input) bool {
 	if workloadExists || !holdsTargetedStatefulSet(in.Set) {
 		return false
 	}
-	p := in.Policies.findByName(in.Set.Spec.Guards.TargetedBy)
+	p := in.Policies.Named(in.Set.Spec.Guards.TargetedBy)
 	return p != nil && keepsHoldingTargets(p) &&
 		slices.ContainsFunc(in.Pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil })
 }

@@ -98,7 +98,12 @@ func (v *view) problemConditions(old []metav1.Condition) []metav1.Condition {
 }
 
 // fromACM has the conditions that other controllers write from the ACM's answers. This planner only copies them.
-var fromACM = map[string]bool{v1alpha1.ConditionPolicyAccepted: true, v1alpha1.ConditionMembersVisible: true, v1alpha1.ConditionDrainable: true}
+var fromACM = map[string]bool{
+	v1alpha1.ConditionPolicyAccepted:      true,
+	v1alpha1.ConditionMembersVisible:      true,
+	v1alpha1.ConditionDrainable:           true,
+	v1alpha1.ConditionDrainableIfEnforced: true,
+}
 
 // allConditions returns the problem conditions plus Ready and Reconciling, sorted by type. A condition whose status changes gets
 // Input.Now as its transition time. Those in fromACM are not changed.

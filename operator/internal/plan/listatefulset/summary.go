@@ -9,6 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/waitreason"
 	"assent.dev/assent/operator/internal/model/acmrequest"
@@ -70,7 +71,7 @@ func (v *view) toSummary(old v1alpha1.Summary, problems []metav1.Condition) v1al
 	s := v.toHeadline()
 	headlineIsStable := s.State == stateStable
 	for _, c := range problems {
-		if c.Type == v1alpha1.ConditionDrainable {
+		if c.Type == v1alpha1.ConditionDrainable || c.Type == v1alpha1.ConditionDrainableIfEnforced {
 			continue // it is about a drain that nobody has requested, so nothing waits
 		}
 		membersVisible := c.Type == v1alpha1.ConditionMembersVisible && c.Status != metav1.ConditionFalse && c.Reason != acmrequest.ReasonOldLogin
@@ -129,9 +130,9 @@ func (v *view) toHeadline() v1alpha1.Summary {
 func (v *view) idleHeadline() v1alpha1.Summary {
 	waiting := v.firstOpenOperation(func(*v1alpha1.Operation) bool { return true })
 	switch {
-	case workload.FactsOf(v.in.Set).Suspended:
+	case workload.FactsOf(v.in.Set).Guard.Mode == guarding.Suspended:
 		return v1alpha1.Summary{State: stateSuspended, WaitingFor: workload.FactsOf(v.in.Set).Problem}
-	case workload.FactsOf(v.in.Set).Observed:
+	case workload.FactsOf(v.in.Set).Guard.Unheld:
 		return v1alpha1.Summary{State: stateObserving}
 	case v.isPaused():
 		return v1alpha1.Summary{State: statePaused, WaitingFor: v.in.Set.PausedBy() + ": " + string(v.in.Set.Spec.Paused) + "; remove it to resume"}

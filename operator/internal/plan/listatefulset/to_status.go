@@ -142,7 +142,7 @@ func newView(in Input, f facts) *view {
 	}
 	v := &view{in: in, facts: f, wanted: Replicas(in.Set), exist: int32(len(f.desired.statefulPods)), ready: countReadyPods(in.Pods)}
 	v.countPods()
-	if workload.FactsOf(in.Set).Observed {
+	if workload.FactsOf(in.Set).Guard.Unheld {
 		v.countObserved()
 	}
 	for i := range in.Operations {
@@ -329,7 +329,7 @@ func everAvailable(in Input, f facts) string {
 			kept[in.StatefulPods[i].Spec.Index] = true
 		}
 	}
-	if workload.FactsOf(in.Set).Observed {
+	if workload.FactsOf(in.Set).Guard.Unheld {
 		maps.Copy(kept, indicesOfPods(in))
 	}
 	if hardcap.FoundRunning(in.Set) {

@@ -152,7 +152,7 @@ func (snap *snapshot) buildRequest(p *Plan) {
 	snap.addIdleSummaries(q)
 	snap.addOverrides(q)
 	// Under mode Observe a step comes without notice. The heartbeat keeps the ACM collecting facts, and sends it the wanted pods and the caps.
-	observed := slices.ContainsFunc(snap.setNames, func(n string) bool { return workload.FactsOf(snap.sets[n]).Observed })
+	observed := slices.ContainsFunc(snap.setNames, func(n string) bool { return workload.FactsOf(snap.sets[n]).Guard.Unheld })
 	p.Open = p.Request.Policy != "" && (observed || len(q.Instances) > 0 || len(q.Holding) > 0 || len(q.Omitted.GetBacklog()) > 0)
 }
 

@@ -59,7 +59,7 @@ func (e Editor) Pause(ctx context.Context, set *snapshot.Set, mode v1alpha1.Paus
 		case v1alpha1.PausedAll:
 			what = "no step begins"
 		}
-		if holds := snapshot.HeldSteps(set.LiStatefulSet); holds != nil {
+		if holds := set.Guard().Steps; holds != nil {
 			if mode == v1alpha1.PausedRollout && !holds.Has(v1alpha1.HeldRollouts) && !holds.Has(v1alpha1.HeldDeletes) {
 				return "", fmt.Errorf("policy %s holds only %s, so no rollout of %s can be paused; to pause what it holds: %s",
 					set.Spec.Policy, snapshot.JoinSteps(holds), set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name, "--all"))
@@ -95,8 +95,8 @@ func (e Editor) Restart(ctx context.Context, set *snapshot.Set, pods []string) (
 // describeApproval returns the end of a sentence that says whether this kind of step waits for the set's policy.
 func describeApproval(set *snapshot.Set, step v1alpha1.Held) string {
 	switch {
-	case !set.WaitsForPolicy(step):
-		return "without asking its policy, which holds only " + snapshot.JoinSteps(snapshot.HeldSteps(set.LiStatefulSet))
+	case !set.Guard().Steps.Has(step):
+		return "without asking its policy, which holds only " + snapshot.JoinSteps(set.Guard().Steps)
 	case set.Spec.Paused != "":
 		return "as its policy allows, once it is resumed"
 	}

@@ -15,7 +15,6 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
-	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 func (e Editor) getStatefulSet(ctx context.Context, key client.ObjectKey) (*unstructured.Unstructured, error) {
@@ -72,51 +71,4 @@ func (e Editor) Guard(ctx context.Context, key client.ObjectKey, policy, applica
 	}
 	see := e.Shell.Kubectl(key.Namespace, append([]string{"assent", "status", key.Name}, e.Shell.ACMFlags...)...)
 	return fmt.Sprintf("%s is labeled, and policy %s decides about its pods. No pod restarts. To see it: %s", key.Name, policy, see), e.mergePatch(ctx, o, patch)
-}
-
-// refuseIfGroup returns an error if key names a group of pods that a Policy selects, or the owner of those pods. The command does not delete
-// that Policy, which may have rules and other applications.
-func (e Editor) refuseIfGroup(ctx context.Context, key client.ObjectKey) error {
-	sets := &v1alpha1.LiStatefulSetList{}
-	_ = e.Client.List(ctx, sets, client.InNamespace(key.Namespace)) //nolint:errcheck // the list only improves an error message
-	for i := range sets.Items {
-		s := &sets.Items[i]
-		if guard.IsGroup(s) && (s.Name == key.Name || strings.HasSuffix(guard.PodCreator(s), " "+key.Name)) {
-			return fmt.Errorf("the pods of %s have no label to remove, since Policy %s selects them; narrow its spec.targets, or end the guard of all that it selects: %s",
-				key.Name, s.Spec.Policy, e.Shell.Kubectl(key.Namespace, "delete", "policies.assent.dev", s.Spec.Policy))
-		}
-	}
-	return nil
-}
-
-// Unguard removes the policy label from a StatefulSet. It fails if a Policy selects the StatefulSet, which would stay guarded.
-func (e Editor) Unguard(ctx context.Context, key client.ObjectKey) (string, error) {
-	o, err := e.getStatefulSet(ctx, key)
-	if err != nil || o.GetLabels()[v1alpha1.LabelPolicy] == "" {
-		err = cmp.Or(e.refuseIfGroup(ctx, key), err)
-	}
-	if err != nil {
-		return "", err
-	}
-	policies, err := snapshot.Policies(ctx, e.Client, key.Namespace)
-	if err != nil {
-		return "", err
-	}
-	for i := range policies {
-		p := &policies[i]
-		createdByTrial := p.Labels[v1alpha1.LabelTrial] != ""
-		if createdByTrial && o.GetLabels()[v1alpha1.LabelPolicy] == "" && policies[i:i+1].Select(o) {
-			return "", fmt.Errorf("%s has no label to remove, since Policy %s selects it; to end the guard of its application: %s",
-				key.Name, p.Name, e.Shell.Kubectl(key.Namespace, "delete", "policies.assent.dev", p.Name))
-		}
-	}
-	if policies.Select(o) {
-		return "", fmt.Errorf("a Policy selects %s, so it needs no label to be guarded; change that Policy's spec.targets: %s",
-			key.Name, e.Shell.Kubectl(key.Namespace, "edit", "policies.assent.dev"))
-	}
-	if _, hasLabel := o.GetLabels()[v1alpha1.LabelPolicy]; !hasLabel {
-		return key.Name + " is not guarded, so nothing is changed", nil
-	}
-	removeLabel := object{"metadata": object{"labels": object{v1alpha1.LabelPolicy: nil}}}
-	return key.Name + " is not guarded: Kubernetes no longer waits for a policy", e.mergePatch(ctx, o, removeLabel)
 }

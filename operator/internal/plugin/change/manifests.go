@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -20,12 +19,17 @@ import (
 // LargestFile is the limit of a file of manifests, in bytes.
 const LargestFile = 16 << 20
 
-// SetKinds are StatefulSet and LiStatefulSet.
-var SetKinds = []schema.GroupVersionKind{guard.StatefulSetKind, v1alpha1.GroupVersion.WithKind("LiStatefulSet")}
+// KindFilter chooses the objects to read.
+type KindFilter func(schema.GroupVersionKind) bool
+
+// SetKinds chooses StatefulSets and LiStatefulSets.
+func SetKinds(kind schema.GroupVersionKind) bool {
+	return kind == guard.StatefulSetKind || kind == v1alpha1.GroupVersion.WithKind("LiStatefulSet")
+}
 
 // Manifests returns the objects of some kinds in a file. It skips other kinds, as a rendered chart has them.
 // As for kubectl, a byte order mark says that the file is in UTF-16 (FileVisitor in k8s.io/cli-runtime).
-func Manifests(file io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured.Unstructured, error) {
+func Manifests(file io.Reader, kinds KindFilter) ([]*unstructured.Unstructured, error) {
 	limited := &io.LimitedReader{R: file, N: LargestFile + 1}
 	text := transform.NewReader(limited, unicode.BOMOverride(transform.Nop))
 	var found []*unstructured.Unstructured
@@ -54,8 +58,8 @@ func Manifests(file io.Reader, kinds []schema.GroupVersionKind) ([]*unstructured
 }
 
 // objectsIn returns the object if it has one of the kinds. For a list, it returns the items that have one.
-func objectsIn(o *unstructured.Unstructured, kinds []schema.GroupVersionKind) (found []*unstructured.Unstructured) {
-	if slices.Contains(kinds, o.GroupVersionKind()) {
+func objectsIn(o *unstructured.Unstructured, kinds KindFilter) (found []*unstructured.Unstructured) {
+	if kinds(o.GroupVersionKind()) {
 		return append(found, o)
 	}
 	items, _ := o.Object["items"].([]any)

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/report"
@@ -39,10 +40,11 @@ func (s guardedSource) getStatefulSet(ctx context.Context) (*appsv1.StatefulSet,
 }
 
 func (s guardedSource) setPaused(ctx context.Context, mode any) error {
-	if mode != nil && guard.Observes(s.set.LiStatefulSet) {
+	state := s.set.Guard()
+	if mode != nil && state.Mode == guarding.Observed && state.Unheld {
 		return fmt.Errorf("policy %s has mode Observe, so nothing of %s can be paused; write mode: Enforce first", s.set.Spec.Policy, s.set.Name)
 	}
-	if mode != nil && guard.Suspended(s.set.LiStatefulSet) {
+	if mode != nil && state.Mode == guarding.Suspended {
 		return fmt.Errorf("nothing of %s can be paused while Assent is suspended; use the StatefulSet's partition, or ask a cluster admin to resume", s.set.Name)
 	}
 	owner := metav1.GetControllerOf(s.set)
@@ -126,7 +128,7 @@ func (s guardedSource) simulateEdit(live, edited client.Object, history []pastRe
 	}
 	w.Resolve(s.set.Policies, s.set.LiStatefulSet)
 	switch {
-	case s.set.Suspended:
+	case s.set.IsSuspended():
 		return report.Edit{}, fmt.Errorf("since Assent is suspended, Kubernetes would apply this edit of %s without approval", s.set.Name)
 	case w.Observed():
 		return report.Edit{}, fmt.Errorf("policy %s has mode Observe, so Kubernetes would apply this edit of %s without approval", w.Policy(), s.set.Name)

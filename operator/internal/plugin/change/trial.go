@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 )
@@ -98,7 +99,7 @@ func (e Editor) IsEnforced(ctx context.Context, namespace string, names []string
 			return false, client.IgnoreNotFound(err) // a change of the mode replaces the stand-in, so it may be absent for a moment
 		}
 		_, holds := guard.FullyGuardedWorkload(set)
-		if set.StandsIn() && (guard.Observes(set) || !holds) {
+		if set.StandsIn() && (guarding.Of(set, guarding.Circumstances{}).Unheld || !holds) {
 			return false, nil
 		}
 	}

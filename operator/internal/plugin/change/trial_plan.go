@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
@@ -177,18 +179,45 @@ func freePolicyName(namespace, wanted string, taken map[string]bool) string {
 }
 
 // WhyNotEnforced returns why a Policy of the trial cannot be enforced yet, or "" if the ACM sees the members of all its applications
-// and their drains can end. hold may be nil.
-func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy, hold *scan.PermanentHold) string {
-	for i := range trial.Applications {
-		a := &trial.Applications[i]
-		if a.Namespace == p.Namespace && a.Policy == p.Name && a.Members != report.MembersSeen {
+// and their drains can end.
+func WhyNotEnforced(trial *report.Trial, p *v1alpha1.Policy) string {
+	for _, a := range applicationsUnder(trial, p) {
+		switch {
+		case a.Members != report.MembersSeen:
 			return a.WhyNotSeen
+		case a.NextDrain == report.DrainDenied:
+			return fmt.Sprintf("a drain of %s would be held for good: %s (%s)", a.Forecast.Pod, a.Forecast.Message, a.Forecast.Code)
+		case a.NextDrain == report.DrainUnknown:
+			return "it is not known yet whether its drains could end; try again in a minute"
 		}
 	}
-	if hold != nil && hold.Certain {
-		return hold.Text + ": " + hold.Command
-	}
 	return ""
+}
+
+// AcceptingPolicy returns the manifest of a trial's Policy, with the checks that accept its denied drains. It returns nil if there are none.
+func AcceptingPolicy(trial *report.Trial, p *v1alpha1.Policy) *v1alpha1.Policy {
+	own := ""
+	if p.Spec.Checks != nil {
+		own = string(p.Spec.Checks.Raw)
+	}
+	checks := own
+	for _, a := range applicationsUnder(trial, p) {
+		if a.Members == report.MembersSeen && a.NextDrain == report.DrainDenied {
+			checks = drainable.MergeChecks(checks, a.Forecast.Checks)
+		}
+	}
+	manifests := TrialManifests(guard.Policies{*p})
+	if checks == own || len(manifests) == 0 {
+		return nil
+	}
+	manifests[0].Spec.Checks = &runtime.RawExtension{Raw: []byte(checks)}
+	return manifests[0]
+}
+
+func applicationsUnder(trial *report.Trial, p *v1alpha1.Policy) []report.TrialApplication {
+	return slices.DeleteFunc(slices.Clone(trial.Applications), func(a report.TrialApplication) bool {
+		return a.Namespace != p.Namespace || a.Policy != p.Name
+	})
 }
 
 // Enforce switches the Policy's mode, and takes it out of the trial.

@@ -14,6 +14,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/cause"
+	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/scan"
@@ -90,17 +91,21 @@ func TestPlanTrial(t *testing.T) {
 	}
 }
 
-func TestTwoVotersStayInTheTrial(t *testing.T) {
-	for replicas, stays := range map[int32]bool{2: true, 3: false} {
-		n := &scan.Namespace{Sets: []appsv1.StatefulSet{plainSet("db", "etcd", replicas)}}
-		p := PlanTrial(scanOf(t, n)).Entries[0].Create
-		n.Policies = guard.Policies{*p}
-		_, applications := scanOf(t, n)
-		require.Equal(t, p.Name, applications[0].Plan.Policy)
-		seen := &report.Trial{Applications: []report.TrialApplication{{Namespace: "shop", Policy: p.Name, Members: report.MembersSeen}}}
-		why := WhyNotEnforced(seen, p, applications[0].PermanentHold)
-		require.Equal(t, stays, strings.Contains(why, "held for good"), why)
+func TestWhatWouldBeHeldForGoodStaysInTheTrial(t *testing.T) {
+	p := PlanTrial(scanOf(t, &scan.Namespace{Sets: []appsv1.StatefulSet{plainSet("db", "redis", 2)}})).Entries[0].Create
+	forecast := &drainable.Finding{Pod: "db-0", Code: "guard.not_on_disk", Checks: `{"guard":{"accept_data_loss":true}}`}
+	trialWith := func(next report.NextDrain) *report.Trial {
+		return &report.Trial{Applications: []report.TrialApplication{{Namespace: "shop", Policy: p.Name, Members: report.MembersSeen, NextDrain: next, Forecast: forecast}}}
 	}
+	require.Empty(t, WhyNotEnforced(trialWith(report.DrainPasses), p))
+	require.Empty(t, WhyNotEnforced(trialWith(report.DrainWaits), p))
+	require.Contains(t, WhyNotEnforced(trialWith(report.DrainUnknown), p), "not known yet")
+	require.Contains(t, WhyNotEnforced(trialWith(report.DrainDenied), p), "a drain of db-0 would be held for good")
+
+	require.Nil(t, AcceptingPolicy(trialWith(report.DrainWaits), p))
+	accepting := AcceptingPolicy(trialWith(report.DrainDenied), p)
+	require.JSONEq(t, forecast.Checks, string(accepting.Spec.Checks.Raw))
+	require.True(t, InTrial(accepting), "the next report shows whether those checks are enough")
 }
 
 func TestSelectInsteadOfLabel(t *testing.T) {

@@ -48,7 +48,7 @@ func newScheduler(state *clusterState, members []turn.Member) *scheduler {
 	slices.SortFunc(s.nodes, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
 	memberOf := map[*corev1.Pod]*turn.Member{}
 	for i := range members {
-		if !workload.FactsOf(members[i].Set).Observed {
+		if !workload.FactsOf(members[i].Set).Guard.Unheld {
 			memberOf[members[i].Pod] = &members[i]
 		}
 	}

@@ -14,7 +14,6 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/dryrun"
-	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
@@ -113,7 +112,7 @@ func (r *Reporter) readGuardedSets(ctx context.Context, b NewGuard) (sets []*sna
 
 // podsAreCounted reports whether the set's status counts all available pods of its workload. It is always true in mode Observe.
 func (b NewGuard) podsAreCounted(s *snapshot.Set) bool {
-	if guard.Observes(s.LiStatefulSet) {
+	if s.Guard().Unheld {
 		return true
 	}
 	if s.Workload == nil {

@@ -1,45 +1,40 @@
 package report
 
 import (
-	"context"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// operatorIsDown reports whether the operator fails to answer an Inspection. It checks once for each report. The role edit may not read the
-// operator's pods or its Lease, but it may create an Inspection.
-func (r *Reporter) operatorIsDown(ctx context.Context, set *snapshot.Set) bool {
-	if r.operatorDown == nil {
-		r.operatorDown = new(r.ACM != nil && r.ACM.OperatorIsSilent(ctx, set.LiStatefulSet))
-	}
-	return *r.operatorDown
-}
-
 // addOperatorDown adds a cause if the operator is down. It ranks above all others, which date from before the operator stopped. pod names a
 // pod that has to leave its node, or is "".
-func (r *Reporter) addOperatorDown(ctx context.Context, a *Why, set *snapshot.Set, pod string) {
-	if !r.operatorIsDown(ctx, set) {
+func (r *Reporter) addOperatorDown(a *Why, set *snapshot.Set, pod string) {
+	state := set.Guard()
+	evictionPasses := pod != "" && state.Eviction == guarding.Passes
+	if !state.OperatorDown || state.Unheld || evictionPasses {
 		return
 	}
 	a.Causes = slices.DeleteFunc(a.Causes, func(c Cause) bool { return c.set == set && c.Root.Code == "" && pod == "" })
 	a.addCause(causeOf(set, "Waiting", set.Causes(r.Shell, r.Now, nil).OperatorDown(pod)))
 }
 
-// noteOperatorDown reports whether the operator is down. If so, it notes that the report's statuses may be outdated.
-func (r *Reporter) noteOperatorDown(ctx context.Context, set *snapshot.Set) bool {
-	down := r.operatorIsDown(ctx, set)
+// noteOperatorDown notes that the report's statuses may be outdated, if the operator is down.
+func (r *Reporter) noteOperatorDown(sets ...*snapshot.Set) {
+	const outdated = "the current state: Assent's operator does not answer"
 	switch {
-	case down && r.Suspended:
-		r.NoteMissing("the current state: Assent's operator does not answer")
-	case down:
-		r.NoteMissing("the current state: Assent's operator does not answer. Until it runs, updates, scale-ins and drains do not go on")
+	case len(sets) == 0 || !sets[0].Guard().OperatorDown:
+	case slices.ContainsFunc(sets, func(s *snapshot.Set) bool { return s.Guard().Eviction == guarding.Refused }):
+		r.NoteMissing(outdated + ". Until it runs, updates, scale-ins and drains do not go on")
+	case slices.ContainsFunc(sets, func(s *snapshot.Set) bool { return s.Guard().Holds(v1alpha1.HeldRollouts) }):
+		r.NoteMissing(outdated + ". Until it runs, updates and scale-ins do not go on")
+	default:
+		r.NoteMissing(outdated)
 	}
-	return down
 }
 
 // isBeingEmptied reports whether the node is cordoned, or tainted by an autoscaler or for maintenance.

@@ -12,6 +12,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/dryrun"
 	"assent.dev/assent/operator/internal/model/workload"
@@ -40,6 +41,8 @@ type Application struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 	Policy    string `json:"policy"`
+	// Bundle names the database's roles.
+	Bundle string `json:"-"`
 	// Steps that may go, by turn, and then the others.
 	Steps    []Step     `json:"steps"`
 	InTheWay []Obstacle `json:"inTheWay,omitempty"`
@@ -99,7 +102,7 @@ func (r *Reporter) previewNodes(ctx context.Context, sets []*snapshot.Set, nodes
 	seen := map[*snapshot.Set]bool{}
 	isOnNodes := func(p v1alpha1.StatefulPod) bool { return nodes[p.Status.Node] }
 	for _, set := range sets {
-		if seen[set.Application[0]] || !set.WaitsForPolicy(v1alpha1.HeldDrains) || !slices.ContainsFunc(set.StatefulPods, isOnNodes) {
+		if seen[set.Application[0]] || set.Guard().Eviction == guarding.Passes || !slices.ContainsFunc(set.StatefulPods, isOnNodes) {
 			continue
 		}
 		seen[set.Application[0]] = true
@@ -108,6 +111,10 @@ func (r *Reporter) previewNodes(ctx context.Context, sets []*snapshot.Set, nodes
 			return nil, err
 		}
 		a := r.previewApplication(ctx, preview, set, dryrun.Drain(in, nodes), false)
+		if set.Guard().Eviction == guarding.Refused {
+			a.Notes = append(a.Notes, "Assent's operator does not answer, so these evictions are refused until it runs")
+			preview.Outcome = worseOutcome(preview.Outcome, Waits)
+		}
 		for _, own := range set.Application {
 			for i := range own.StatefulPods {
 				if p := &own.StatefulPods[i]; nodes[p.Status.Node] && maintenance.CannotSwap(p) {
@@ -232,7 +239,7 @@ type Edit struct {
 
 // stepsNotHeld returns the kinds of step that the edit causes, and that do not wait for the policy.
 func (e Edit) stepsNotHeld() (steps v1alpha1.Holds) {
-	holds := snapshot.HeldSteps(e.Edited)
+	holds := workload.FactsOf(e.Edited).Guard.Steps
 	current := e.Set.LiStatefulSet
 	if !holds.Has(v1alpha1.HeldRollouts) && workload.FactsOf(e.Edited).Revision != workload.FactsOf(current).Revision {
 		steps = append(steps, v1alpha1.HeldRollouts)
@@ -256,7 +263,7 @@ func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, er
 		if err != nil {
 			return nil, fmt.Errorf("set %s: %w", e.Set.Name, err)
 		}
-		holds := snapshot.HeldSteps(e.Edited)
+		holds := workload.FactsOf(e.Edited).Guard.Steps
 		steps = slices.DeleteFunc(steps, func(s dryrun.Step) bool {
 			isUnheldRollout := s.Type == v1alpha1.Deployment && !holds.Has(v1alpha1.HeldRollouts)
 			isUnheldScaleIn := s.Type == v1alpha1.ScaleIn && !holds.Has(v1alpha1.HeldScaleIns)

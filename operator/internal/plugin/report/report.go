@@ -58,8 +58,6 @@ type Reporter struct {
 	rights  map[cause.Right]bool
 	// failedACMs has the names of the ACMs that have failed. Each further call would cost another timeout.
 	failedACMs map[string]bool
-	// operatorDown is nil until the operator has been asked.
-	operatorDown *bool
 }
 
 // tryACM runs a call to the ACM that the report can do without. unknown is true if the ACM returns inspect.ErrUnknown. Any other error is

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/model/acmrequest"
@@ -67,6 +68,11 @@ type Set struct {
 	Canaries   []v1alpha1.CanaryStatus `json:"canaries,omitempty"`
 	Operations []Operation             `json:"operations,omitempty"`
 	Pods       []Pod                   `json:"pods,omitempty"`
+	// Mode is Enforced, Observed or Suspended. Eviction is Passes, NeedsApproval, or Refused while the operator is down.
+	Mode     guarding.Mode     `json:"mode"`
+	Eviction guarding.Eviction `json:"eviction"`
+	// Bundle names the database's roles.
+	Bundle string `json:"-"`
 	// WouldHold is there while its Policy has mode Observe. Unheld: Kubernetes alone handles its pods, which are not listed.
 	WouldHold *v1alpha1.WouldHold `json:"wouldHold,omitempty"`
 	Unheld    bool                `json:"unheld,omitempty"`
@@ -75,6 +81,8 @@ type Set struct {
 	Veto  *v1alpha1.Reason `json:"veto,omitempty"`
 	// Drainable is the condition of that name. It is absent while the set is changing, and does not affect the outcome.
 	Drainable *drainable.Finding `json:"drainable,omitempty"`
+	// DrainableIfEnforced is the condition of that name.
+	DrainableIfEnforced *drainable.Finding `json:"drainableIfEnforced,omitempty"`
 	// Why is the command that explains the set; empty when nothing waits.
 	Why string `json:"why,omitempty"`
 
@@ -125,13 +133,9 @@ func (r *Reporter) Status(ctx context.Context, name string) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	operatorDown := len(sets) > 0 && r.noteOperatorDown(ctx, sets[0])
+	r.noteOperatorDown(sets...)
 	for _, s := range sets {
-		set := r.statusOfSet(s)
-		if operatorDown {
-			set.Drainable = nil
-		}
-		status.Sets = append(status.Sets, set)
+		status.Sets = append(status.Sets, r.statusOfSet(s))
 	}
 	slices.SortStableFunc(status.Sets, func(a, b Set) int { return cmp.Compare(b.Outcome.ExitCode(), a.Outcome.ExitCode()) })
 	for i := range status.Sets {
@@ -192,21 +196,27 @@ func (r *Reporter) addZonesAndRoles(ctx context.Context, s *Set, zones map[strin
 
 func (r *Reporter) statusOfSet(s *snapshot.Set) Set {
 	causes := s.Causes(r.Shell, r.Now, nil)
+	state := s.Guard()
 	set := Set{
 		Namespace: s.Namespace, Name: s.Name, Kind: s.WorkloadKind(), Application: s.ApplicationName(), Policy: s.Spec.Policy,
 		Summary: s.Status.Summary, Wanted: listatefulset.Replicas(s.LiStatefulSet), Available: s.Status.AvailableReplicas, Updated: s.Status.UpdatedReplicas,
-		Paused: s.Spec.Paused, Override: s.Status.Override, Canaries: s.Status.Canaries, Progress: progressOf(s, r.Now),
+		Paused: state.Options.Paused, Override: s.Status.Override, Canaries: s.Status.Canaries, Progress: progressOf(s, r.Now),
 		Revisions: revisionsOf(s), Operations: operationsOf(s), Pods: podsOf(s, causes), Cause: causes.Status(), source: s,
-		Holds: snapshot.HeldSteps(s.LiStatefulSet), Veto: workload.FactsOf(s.LiStatefulSet).Veto, Drainable: drainable.Current(s.LiStatefulSet),
+		Mode: state.Mode, Eviction: state.Eviction, Bundle: state.Bundle, Holds: state.Steps, Unheld: state.Unheld,
+		Veto: workload.FactsOf(s.LiStatefulSet).Veto,
 	}
 	set.Leaving = max(0, s.Status.Replicas-set.Wanted)
-	set.Unheld = guard.Observes(s.LiStatefulSet)
-	if s.Observed() {
+	if !state.OperatorDown {
+		set.Drainable = drainable.Current(s.LiStatefulSet)
+		set.DrainableIfEnforced = drainable.Forecast(s.LiStatefulSet)
+	}
+	if state.Mode == guarding.Observed {
 		set.WouldHold = cmp.Or(s.Status.WouldHold, &v1alpha1.WouldHold{})
 	}
-	if s.Suspended {
-		set.Unheld = true
+	if !state.Holds(v1alpha1.HeldDrains) {
 		set.Veto = nil
+	}
+	if state.Mode == guarding.Suspended {
 		set.WaitingFor = strings.Join(s.LeftBySuspension(), "; ")
 	}
 	if s.StatusIsStale() {
@@ -222,8 +232,11 @@ func (r *Reporter) statusOfSet(s *snapshot.Set) Set {
 
 // outcomeOf returns the set's outcome, which status and why share.
 func outcomeOf(s *snapshot.Set, pods []Pod, causes *cause.Finder) Outcome {
-	if s.Suspended {
+	if s.IsSuspended() {
 		return outcomeOfSuspended(s)
+	}
+	if s.Guard().Unheld && !s.StatusIsStale() { // nothing waits for Assent
+		return Done
 	}
 	if s.StatusIsStale() { // all else is about an earlier edit
 		return Waits
@@ -250,7 +263,7 @@ func outcomeOf(s *snapshot.Set, pods []Pod, causes *cause.Finder) Outcome {
 
 // revisionsOf returns the revisions that pods run or should run, the wanted ones first.
 func revisionsOf(s *snapshot.Set) []Revision {
-	if s.Suspended || guard.Observes(s.LiStatefulSet) || guard.IsGroup(s.LiStatefulSet) {
+	if s.Guard().Unheld || guard.IsGroup(s.LiStatefulSet) {
 		return nil
 	}
 	pods := map[string]int{}

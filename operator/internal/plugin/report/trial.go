@@ -11,7 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
@@ -31,9 +33,24 @@ const (
 
 var membersFromGoodToBad = []Members{MembersSeen, MembersNotAsked, MembersUnknown, MembersNotSeen}
 
-// Trial describes what the Policies in mode Observe would have prevented.
+// NextDrain says what mode Enforce would do now about a drain of any one of an application's pods.
+type NextDrain string
+
+// The answers, from good to bad.
+const (
+	DrainPasses NextDrain = "Passes"
+	DrainWaits  NextDrain = "Waits"
+	// DrainUnknown means that the operator has not previewed all pods yet, or the ACM has not answered.
+	DrainUnknown NextDrain = "Unknown"
+	// DrainDenied means that the drain would wait until a person decides.
+	DrainDenied NextDrain = "Denied"
+)
+
+var drainsFromGoodToBad = []NextDrain{DrainPasses, DrainWaits, DrainUnknown, DrainDenied}
+
+// Trial describes what the Policies in mode Observe would do now, and what they would have prevented.
 type Trial struct {
-	// Applications: those with the most held steps come first.
+	// Applications: those with the worst NextDrain come first, and then those with the most held steps.
 	Applications []TrialApplication `json:"applications"`
 	// Steps is the sum of all applications.
 	Steps TrialSteps `json:"steps"`
@@ -52,8 +69,11 @@ type TrialApplication struct {
 	Since   *metav1.Time `json:"since,omitempty"`
 	Members Members      `json:"members"`
 	// WhyNotSeen is absent if the members are seen.
-	WhyNotSeen string     `json:"whyNotSeen,omitempty"`
-	Steps      TrialSteps `json:"steps"`
+	WhyNotSeen string    `json:"whyNotSeen,omitempty"`
+	NextDrain  NextDrain `json:"nextDrain"`
+	// Forecast is the reason for NextDrain. It is absent if the drain passes, and before the first preview.
+	Forecast *drainable.Finding `json:"forecast,omitempty"`
+	Steps    TrialSteps         `json:"steps"`
 	// Example is the newest step that would have been held for a real reason.
 	Example *v1alpha1.ObservedStep `json:"example,omitempty"`
 }
@@ -84,6 +104,17 @@ func (t *Trial) Count(members Members) int {
 	return n
 }
 
+// CountDrains returns how many applications have that value in NextDrain.
+func (t *Trial) CountDrains(next NextDrain) int {
+	n := 0
+	for i := range t.Applications {
+		if t.Applications[i].NextDrain == next {
+			n++
+		}
+	}
+	return n
+}
+
 // Trial reports on the applications of the namespace, or of all.
 func (r *Reporter) Trial(ctx context.Context) (*Trial, error) {
 	sets, _, err := r.Sets(ctx, r.Namespace)
@@ -94,7 +125,7 @@ func (r *Reporter) Trial(ctx context.Context) (*Trial, error) {
 	if err := r.List(ctx, "policies", policies, client.InNamespace(r.Namespace)); err != nil {
 		return nil, err
 	}
-	operatorDown := len(sets) > 0 && r.operatorIsDown(ctx, sets[0])
+	operatorDown := len(sets) > 0 && sets[0].Guard().OperatorDown
 	trial := trialOf(sets, policies.Items, operatorDown)
 	trial.Lacks = append(trial.Lacks, r.Lacks...)
 	return trial, nil
@@ -116,6 +147,10 @@ func trialOf(sets []*snapshot.Set, policies guard.Policies, operatorDown bool) *
 	for i := range trial.Applications {
 		a := &trial.Applications[i]
 		trial.Steps.add(a.Steps.StepCounts)
+		if operatorDown {
+			a.NextDrain = DrainUnknown
+			a.Forecast = nil
+		}
 		if operatorDown && a.Members == MembersSeen {
 			a.Members = MembersUnknown
 			a.WhyNotSeen = "Assent's operator does not answer"
@@ -125,7 +160,8 @@ func trialOf(sets []*snapshot.Set, policies guard.Policies, operatorDown bool) *
 		trial.Lacks = append(trial.Lacks, "the current state: Assent's operator does not answer. Until it runs, no step is counted")
 	}
 	slices.SortFunc(trial.Applications, func(a, b TrialApplication) int {
-		return cmp.Or(cmp.Compare(b.Steps.Held, a.Steps.Held), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
+		byDrain := slices.Index(drainsFromGoodToBad, b.NextDrain) - slices.Index(drainsFromGoodToBad, a.NextDrain)
+		return cmp.Or(byDrain, cmp.Compare(b.Steps.Held, a.Steps.Held), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
 	})
 	return trial
 }
@@ -134,14 +170,16 @@ func trialOf(sets []*snapshot.Set, policies guard.Policies, operatorDown bool) *
 func (t *Trial) addPolicy(p *v1alpha1.Policy, sets []*v1alpha1.LiStatefulSet) {
 	if len(sets) == 0 {
 		why := cmp.Or(whyNotReady(p), "the operator has found no set for the Policy yet")
-		t.Applications = append(t.Applications, TrialApplication{Namespace: p.Namespace, Name: p.Name, Policy: p.Name, Members: MembersUnknown, WhyNotSeen: why})
+		t.Applications = append(t.Applications, TrialApplication{
+			Namespace: p.Namespace, Name: p.Name, Policy: p.Name, Members: MembersUnknown, WhyNotSeen: why, NextDrain: DrainUnknown,
+		})
 		return
 	}
 	byName := map[string]*TrialApplication{}
 	for _, set := range sets {
 		name := set.ApplicationName()
 		if byName[name] == nil {
-			byName[name] = &TrialApplication{Namespace: p.Namespace, Name: name, Policy: p.Name, Members: MembersSeen}
+			byName[name] = &TrialApplication{Namespace: p.Namespace, Name: name, Policy: p.Name, Members: MembersSeen, NextDrain: DrainPasses}
 		}
 		byName[name].addSet(set, p)
 		if w := set.Status.WouldHold; w != nil && w.Deferred+w.Denied > w.Steps.Total() {
@@ -156,13 +194,18 @@ func (t *Trial) addPolicy(p *v1alpha1.Policy, sets []*v1alpha1.LiStatefulSet) {
 func (a *TrialApplication) addSet(set *v1alpha1.LiStatefulSet, p *v1alpha1.Policy) {
 	a.Sets = append(a.Sets, set.Name)
 	isOldest := a.Since == nil || set.CreationTimestamp.Before(a.Since)
-	if guard.Observes(set) && isOldest { // a change of the mode replaces the stand-in
+	if guarding.Of(set, guarding.Circumstances{}).Unheld && isOldest { // a change of the mode replaces the stand-in
 		a.Since = new(set.CreationTimestamp)
 	}
 	members, why := membersOf(set, p)
 	if slices.Index(membersFromGoodToBad, members) > slices.Index(membersFromGoodToBad, a.Members) {
 		a.Members = members
 		a.WhyNotSeen = why
+	}
+	forecast := drainable.Forecast(set)
+	if next := nextDrainOf(forecast); slices.Index(drainsFromGoodToBad, next) > slices.Index(drainsFromGoodToBad, a.NextDrain) {
+		a.NextDrain = next
+		a.Forecast = forecast
 	}
 	w := set.Status.WouldHold
 	if w == nil {
@@ -172,6 +215,18 @@ func (a *TrialApplication) addSet(set *v1alpha1.LiStatefulSet, p *v1alpha1.Polic
 	if w.Example != nil && (a.Example == nil || a.Example.Time.Before(&w.Example.Time)) {
 		a.Example = w.Example
 	}
+}
+
+func nextDrainOf(forecast *drainable.Finding) NextDrain {
+	switch {
+	case forecast == nil, forecast.Status == metav1.ConditionUnknown:
+		return DrainUnknown
+	case forecast.Denied():
+		return DrainDenied
+	case forecast.Status == metav1.ConditionFalse:
+		return DrainWaits
+	}
+	return DrainPasses
 }
 
 // membersOf returns whether the ACM sees the set's members, and why not. It trusts the set's condition only while the Policy is Ready, since

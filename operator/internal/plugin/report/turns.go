@@ -58,7 +58,7 @@ func (r *Reporter) previewApplication(ctx context.Context, preview *Preview, set
 		}
 		t.addSteps(ctx, left, topDown || kind == v1alpha1.ScaleIn)
 	}
-	a := Application{Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy, Steps: t.steps}
+	a := Application{Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy, Bundle: set.Guard().Bundle, Steps: t.steps}
 	slices.SortStableFunc(a.Steps, func(a, b Step) int { return cmp.Compare(a.sortRank(), b.sortRank()) })
 	outcome := Done
 	for i := range a.Steps {

@@ -28,7 +28,7 @@ func (r *Reporter) scanAllNamespaces(ctx context.Context) (*scan.Report, error) 
 	if err != nil {
 		return nil, err
 	}
-	in, err := scan.Read(ctx, r.Client, r.Namespace, true)
+	in, err := scan.Read(ctx, r.Client, r.Probes, r.Namespace, true)
 	if apierrors.IsForbidden(err) {
 		r.NoteMissing("pods that Assent does not guard: you may not list StatefulSets")
 		return &scan.Report{}, nil

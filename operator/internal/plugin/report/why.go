@@ -19,9 +19,6 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/model/acmrequest"
-	"assent.dev/assent/operator/internal/model/workload"
-	"assent.dev/assent/operator/internal/plan/drainable"
-	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/turn"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
@@ -130,7 +127,7 @@ func (a *Why) addCause(c Cause) {
 }
 
 // addSetCauses adds the causes that concern the set itself. Past the progress deadline, a pod's wait needs a person.
-func (r *Reporter) addSetCauses(ctx context.Context, a *Why, set *snapshot.Set) {
+func (r *Reporter) addSetCauses(a *Why, set *snapshot.Set) {
 	if len(a.Causes) > 0 && meta.IsStatusConditionTrue(set.Status.Conditions, v1alpha1.ConditionStalled) {
 		a.Outcome = NeedsPerson
 	}
@@ -146,10 +143,11 @@ func (r *Reporter) addSetCauses(ctx context.Context, a *Why, set *snapshot.Set) 
 			a.addCause(causeOf(set, set.Status.Summary.State, c))
 		}
 	}
-	if set.StatusIsStale() || len(set.Steps()) > 0 {
-		r.addOperatorDown(ctx, a, set, "")
+	mayWait := set.StatusIsStale() || len(set.Steps()) > 0
+	if mayWait && !set.Guard().Unheld {
+		r.addOperatorDown(a, set, "")
 	} else {
-		r.noteOperatorDown(ctx, set)
+		r.noteOperatorDown(set)
 	}
 	if set.StatusIsStale() {
 		a.Outcome = Waits
@@ -161,18 +159,15 @@ func (r *Reporter) explainPod(ctx context.Context, a *Why, name string) (bool, e
 	if set == nil {
 		return false, err
 	}
-	if set.Suspended {
-		a.explainSuspended(set)
+	if set.Guard().Unheld {
+		r.explainUnheld(a, set)
 		return true, nil
 	}
 	r.addPodCauses(ctx, a, set, func(p *Pod) bool { return p.Name == name })
 	if len(a.Causes) == 0 {
 		a.Note = "is available, and has no Operation"
 	}
-	if guard.Observes(set.LiStatefulSet) {
-		a.Note = "is not held, since its Policy has mode Observe; to see what would have been held: " + r.Shell.Kubectl(r.Namespace, "assent", "status", set.Name)
-	}
-	r.addSetCauses(ctx, a, set)
+	r.addSetCauses(a, set)
 	return true, nil
 }
 
@@ -190,7 +185,7 @@ func (r *Reporter) setOfPod(ctx context.Context, name string) (*snapshot.Set, er
 	switch {
 	case errors.Is(err, snapshot.ErrNoSet):
 		return nil, nil
-	case err == nil && (set.Suspended || guard.HoldsNothing(set.LiStatefulSet)): // its pods have no StatefulPods
+	case err == nil && set.Guard().Unheld: // its pods have no StatefulPods
 		if found, err := r.getIfReadable(ctx, r.Namespace, name, &corev1.Pod{}); !found {
 			return nil, err
 		}
@@ -214,7 +209,7 @@ func (r *Reporter) explainOperation(ctx context.Context, a *Why, name string) (b
 		a.Note = "has ended"
 		return true, nil
 	}
-	r.addSetCauses(ctx, a, set)
+	r.addSetCauses(a, set)
 	return true, nil
 }
 
@@ -225,26 +220,15 @@ func (r *Reporter) explainSet(ctx context.Context, a *Why, name string) (bool, e
 	} else if err != nil {
 		return false, err
 	}
-	if set.Suspended {
-		a.explainSuspended(set)
+	if set.Guard().Unheld {
+		r.explainUnheld(a, set)
 		return true, nil
 	}
 	r.addPodCauses(ctx, a, set, func(*Pod) bool { return true })
-	r.addSetCauses(ctx, a, set)
+	r.addSetCauses(a, set)
 	a.Outcome = worseOutcome(a.Outcome, r.statusOfSet(set).Outcome)
 	if len(a.Causes) == 0 {
-		a.Note = strings.TrimSuffix("is "+set.Status.Summary.State+": "+set.Status.Summary.WaitingFor, ": ") + r.describePermanentHold(ctx, set)
-		veto := workload.FactsOf(set.LiStatefulSet).Veto
-		nextDrain := drainable.Current(set.LiStatefulSet)
-		switch {
-		case r.operatorIsDown(ctx, set):
-			a.Note += ". A drain would not end, since Assent's operator does not answer"
-		case veto != nil:
-			a.Note += ". A drain would wait (" + veto.Code + "): " + veto.Message
-		case strings.Contains(a.Note, "held for good"): // describePermanentHold has said more
-		case nextDrain != nil && nextDrain.Status == metav1.ConditionFalse:
-			a.Note += ". A drain would wait: " + nextDrain.Text()
-		}
+		a.Note = strings.TrimSuffix("is "+set.Status.Summary.State+": "+set.Status.Summary.WaitingFor, ": ") + r.describeNextDrain(ctx, set)
 	}
 	return true, nil
 }
@@ -296,7 +280,7 @@ func (r *Reporter) explainNode(ctx context.Context, a *Why, name string) (bool, 
 				pods++
 				// Without the operator, an eviction is refused and leaves no Operation.
 				if isBeingEmptied(node) || !found {
-					r.addOperatorDown(ctx, a, set, p.Name)
+					r.addOperatorDown(a, set, p.Name)
 				}
 			}
 		}

@@ -24,8 +24,8 @@ type Access struct {
 	Ports          []int  `json:"ports,omitempty"`
 	// ToDo is what a person has to do so that the ACM sees the members, and no step is held permanently.
 	ToDo []ToDo `json:"toDo,omitempty"`
-	// PermanentHold is the entry of ToDo that warns of a permanent hold, or nil.
-	PermanentHold *PermanentHold `json:"-"`
+	// HasMisplacedLabel is true if an entry of ToDo is about a label that has no effect.
+	HasMisplacedLabel bool `json:"-"`
 }
 
 // Secret is one that the ACM will use. Of several keys for one purpose, the ACM uses the first that the Secret has.
@@ -58,7 +58,9 @@ func (g *group) addAccess(app *Application, own *v1alpha1.Policy) {
 	}
 	for _, m := range g.members {
 		a.noteOnDelete(m)
+		a.noteMisplacedLabel(m)
 	}
+	a.noteUnknownOperator()
 	a.noteWhatStaysSerial()
 	app.Access = a.access
 }
@@ -235,8 +237,12 @@ func (a *advisor) findPorts(m *member) {
 	}
 	switch {
 	case len(ports) > 0 || len(keys) == 0:
-	case len(named) == 0: // the ACM dials the usual port
-		a.noteNetworkPolicies(m, a.system.Ports[keys[0]][0].IntValue())
+	case !connection.DeclaresPorts(m.podSpec()): // the ACM dials the usual port
+		key := keys[0]
+		if part := string(connection.RedisPartOf(m.podSpec())); slices.Contains(keys, part) {
+			key = part
+		}
+		a.noteNetworkPolicies(m, a.system.Ports[key][0].IntValue())
 	default:
 		a.addConnectionToDo(fmt.Sprintf("%s declares none of the usual ports; if it listens on another, write that in a Policy's spec.connection.ports.%s", m.Name, keys[0]),
 			"{ports: {"+keys[0]+": ${PORT:?}}}")

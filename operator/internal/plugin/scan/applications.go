@@ -18,6 +18,7 @@ const (
 	labelInstance  = "app.kubernetes.io/instance"
 	labelName      = "app.kubernetes.io/name"
 	labelComponent = "app.kubernetes.io/component"
+	labelManagedBy = "app.kubernetes.io/managed-by"
 	// labelRolloutGroup is on the StatefulSets that are the zones of one application, in the charts for Grafana's rollout-operator.
 	labelRolloutGroup = "rollout-group"
 	// dataless are the roles that keep no data.

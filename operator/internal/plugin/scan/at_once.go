@@ -106,13 +106,13 @@ func (a *advisor) noteSerialPolicy() {
 // limitsPods reports whether the Policy's checks limit how many pods of the application, of a set or of a zone may be down.
 func limitsPods(p *v1alpha1.Policy) bool {
 	var checks struct {
-		Budget map[string]map[string]any `json:"budget"`
+		Caps map[string]map[string]any `json:"budget"`
 	}
 	if p.Spec.Checks == nil || json.Unmarshal(p.Spec.Checks.Raw, &checks) != nil {
 		return false
 	}
 	return slices.ContainsFunc([]string{"application", "set", "zone"}, func(grouping string) bool {
-		limits := checks.Budget[grouping]
+		limits := checks.Caps[grouping]
 		return limits["max_unavailable"] != nil && limits["at_once"] != true
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -109,6 +110,8 @@ func (a *advisor) addCaveat(m *member, text string) {
 		a.addConnectionToDo(text, `{ports: {rabbitmq: 15671}, tls: {caSecretRef: {name: ${SECRET:?}}}}`)
 	case says("rabbitmq_prometheus"):
 		a.addToDo(ToDo{Text: text, Command: a.inEachPod(m, "rabbitmq-plugins", "enable", "rabbitmq_prometheus")})
+	case says("ACL SETUSER") && connection.RedisPartOf(&m.Spec.Template.Spec) == connection.OnlySentinel:
+		// The command is for servers, and the application's other set gets it.
 	case says("ACL SETUSER"):
 		text += " (set OLD_PASSWORD and NEW_PASSWORD first; docs/guard-a-database.md has the further steps)"
 		a.addToDo(ToDo{Text: text, Command: a.addRedisPassword(m)})

@@ -132,7 +132,7 @@ func isOwnedBy(p *corev1.Pod, kind string) bool {
 // clusters too.
 func ownerOrOperator(s *appsv1.StatefulSet) (owner, operator string) {
 	ref := firstOwner(s)
-	manager := s.Labels["app.kubernetes.io/managed-by"]
+	manager := s.Labels[labelManagedBy]
 	cluster := s.Labels["cluster-name"]
 	switch {
 	// By default Zalando's operator refers to no owner, or to the owner of its own resource.

@@ -136,6 +136,16 @@ func TestOnDeleteIsTold(t *testing.T) {
 	require.Len(t, todo, 1)
 	require.Contains(t, todo[0].Text, "no policy is asked")
 	require.Equal(t, `kubectl patch statefulset db --type=merge -p '{"spec":{"updateStrategy":{"type":"RollingUpdate","rollingUpdate":{"partition":0}}}}' -n shop`, todo[0].Command)
+	for name, s := range map[string]*appsv1.StatefulSet{
+		"an unknown system":     set("db", "image: ours"),
+		"another known system":  set("db", "image: etcd"),
+		"an unknown controller": onDelete("labels: {app.kubernetes.io/managed-by: keeper}"),
+	} {
+		s.Spec.UpdateStrategy.Type = appsv1.OnDeleteStatefulSetStrategyType
+		told := fmt.Sprint(scanned(t, Request{}, s)[0].ToDo)
+		require.Contains(t, told, "scan does not know who that is, so keep the strategy", name)
+		require.NotContains(t, told, "RollingUpdate", name)
+	}
 	require.Empty(t, scanned(t, Request{}, onDelete(owned, "labels: {cluster: orders}"))[0].ToDo, "its operator rolls it")
 	holdsDeletes := parsed[v1alpha1.Policy]("{metadata: {name: own}, spec: {extends: vault, targets: {matchLabels: {app: db}}}}")
 	require.Empty(t, scanned(t, Request{}, onDelete("labels: {app: db}"), holdsDeletes)[0].ToDo)
@@ -143,10 +153,10 @@ func TestOnDeleteIsTold(t *testing.T) {
 
 func TestSentinelsOfAnotherOwner(t *testing.T) {
 	servers := func(name string) *appsv1.StatefulSet {
-		return set(name, "image: quay.io/opstree/redis, ports: [{containerPort: 6379}]", ownedBy("RedisReplication "+name), "labels: {app: "+name+"}")
+		return set(name, "image: quay.io/opstree/redis", ownedBy("RedisReplication "+name), "labels: {app: "+name+"}")
 	}
 	sentinels := func(name, address string) *appsv1.StatefulSet {
-		container := with("quay.io/opstree/redis-sentinel", "IP", address) + ", ports: [{containerPort: 26379}]"
+		container := with("quay.io/opstree/redis-sentinel", "IP", address)
 		return set(name+"-sentinel", container, ownedBy("RedisSentinel "+name), "labels: {app: "+name+"-sentinel}")
 	}
 	primary := pod("queue-0", "a", "True").(*corev1.Pod)
@@ -174,4 +184,26 @@ func TestSentinelsOfAnotherOwner(t *testing.T) {
 			require.Equal(t, c.want, strings.Join(got, " "))
 		})
 	}
+}
+
+func TestOTsReplicationAndSentinelAreOneApplication(t *testing.T) {
+	const group = "redis.redis.opstreelabs.in/v1beta2 "
+	servers := setOf(t, "ot-replication", ownedBy(group+"RedisReplication db"), "labels: {app: db}")
+	sentinels := setOf(t, "ot-sentinel", ownedBy(group+"RedisSentinel db"), "labels: {app: db-sentinel}")
+	sentinels.Name = "db-sentinel"
+	all := scanned(t, Request{}, servers, sentinels)
+	require.Len(t, all, 1)
+	require.Equal(t, "redis", all[0].System)
+	require.NotRegexp(t, `\bports?\b`, fmt.Sprint(all[0].ToDo), "the exporter's port says nothing about Redis")
+	require.NotContains(t, fmt.Sprint(all[0].ToDo), "db-sentinel-0", "a Sentinel's pod has no server whose password could change")
+	require.NotContains(t, fmt.Sprint(all[0].ToDo), "does not know")
+}
+
+func TestAnUnknownOperatorIsTold(t *testing.T) {
+	todos := func(owner string) string {
+		return fmt.Sprint(scanned(t, Request{}, set("db", "image: etcd", ownedBy(owner), "labels: {cluster: db}"))[0].ToDo)
+	}
+	require.Contains(t, todos("example.com/v1 Store db"), "scan does not know the operator of Store db")
+	require.NotContains(t, todos("rabbitmq.com/v1beta1 RabbitmqCluster db"), "does not know")
+	require.NotContains(t, todos("clickhouse.altinity.com/v1 ClickHouseInstallation db"), "does not know")
 }

@@ -7,13 +7,6 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 )
 
-// PermanentHold is the to-do of an application that may never be able to spare a member.
-type PermanentHold struct {
-	ToDo
-	// Certain is false if that depends on the database's settings.
-	Certain bool
-}
-
 // notePermanentHold adds a to-do if the application has two members, and its policy may never let either go.
 func (a *advisor) notePermanentHold() {
 	if !a.system.mayHoldPermanently || a.countPods() != 2 || acceptsOutage(a.own) {
@@ -27,12 +20,10 @@ func (a *advisor) notePermanentHold() {
 		why = "2 members have no majority while one is away, so"
 	}
 	patch := func(policy string) string { return a.shell.AcceptOutage(a.members[0].Namespace, policy) }
-	todo := ToDo{
+	a.addToDo(ToDo{
 		Text:    why + " drains and rollouts are held for good; add a third, or accept the outage",
 		Command: a.writePolicyCommand("-outage", "checks", a.shell.Words(acmrequest.OutageAccepted), patch),
-	}
-	a.addToDo(todo)
-	a.access.PermanentHold = &PermanentHold{ToDo: todo, Certain: a.system.hasQuorum}
+	})
 }
 
 // acceptsOutage reports whether the Policy sets checks.restart.outage to unavoidable. The Policy may be nil.

@@ -4,11 +4,12 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/plan/guard"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
-	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // Protection is the strongest protection that a pod has in a drain.
@@ -83,7 +84,7 @@ func (g *group) addProtection(a *Application) {
 		}
 		for _, p := range m.pods {
 			if hasPVC(p) || g.system != nil || p.Labels[v1alpha1.LabelSet] != "" {
-				a.Pods = append(a.Pods, g.describePod(p))
+				a.Pods = append(a.Pods, g.describePod(m, p))
 			}
 		}
 	}
@@ -93,23 +94,34 @@ func (g *group) addProtection(a *Application) {
 
 // describePod returns the pod with its protection. It reads the stand-in that the operator has created, since a label or a Policy may have no
 // effect.
-func (g *group) describePod(p *corev1.Pod) Pod {
+func (g *group) describePod(m *member, p *corev1.Pod) Pod {
 	pod := Pod{Name: p.Name, Node: p.Spec.NodeName, Ready: statefulpod.Ready(p), Protection: ByNothing}
 	for _, at := range g.pdbsSelecting(p.Labels) {
 		pod.PDBs = append(pod.PDBs, PDB{g.PDBs[at].Name, g.PDBs[at].Status.DisruptionsAllowed})
 	}
 	name := p.Labels[v1alpha1.LabelSet]
 	set := g.setNamed(name)
+	state := g.guardOf(name)
+	if name == "" && !m.isPodGroup() { // a new pod lacks our labels while the operator is down
+		state = g.guardOf(m.Name)
+	}
 	switch {
-	case set != nil && !guard.HoldsNothing(set) && snapshot.HeldSteps(set).Has(v1alpha1.HeldDrains):
+	case state.Eviction == guarding.Refused:
+		pod.Protection = ByAssent
+	case state.Eviction == guarding.NeedsApproval && set != nil:
 		pod.Protection = ByAssent
 		if visibility, _ := g.visibilityOfSet(set); visibility == Unseen {
 			pod.Protection = HeldUnseen
 		}
 	case name != "" && g.in.StandInsUnknown, g.in.PDBsUnknown:
 		pod.Protection = Unknown
-	case len(pod.PDBs) > 0:
+	case len(pod.PDBs) > 0, state.OperatorDown && g.hasOwnPDB(name):
 		pod.Protection = ByPDB
 	}
 	return pod
+}
+
+// hasOwnPDB reports whether the set has Assent's PDB, which decides where the operator leaves its unanswered evictions to it.
+func (g *group) hasOwnPDB(set string) bool {
+	return set != "" && slices.ContainsFunc(g.PDBs, func(b policyv1.PodDisruptionBudget) bool { return workload.SetOfPDB(&b) == set })
 }

@@ -20,14 +20,16 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
+	"assent.dev/assent/operator/api/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
-// Read reads the objects of a namespace, or of all namespaces. It notes and skips what the user may not list.
-func Read(ctx context.Context, r client.Reader, namespace string, everywhere bool) (Input, error) {
-	c := &snapshot.Cluster{Client: r}
+// Read reads the objects of a namespace, or of all namespaces. It notes and skips what the user may not list. probes may be nil.
+func Read(ctx context.Context, r client.Reader, probes probe.DryRun, namespace string, everywhere bool) (Input, error) {
+	c := &snapshot.Cluster{Client: r, Probes: probes}
 	sets := &appsv1.StatefulSetList{}
 	where := client.InNamespace(namespace)
 	if everywhere {
@@ -85,6 +87,9 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 	// Only a list that was read has a resourceVersion.
 	in.PDBsUnknown = pdbs.ResourceVersion == ""
 	in.StandInsUnknown = standIns.ResourceVersion == "" && !in.NotInstalled
+	if !in.NotInstalled {
+		in.Circumstances = readCircumstances(ctx, c, standIns.Items, sets.Items)
+	}
 	in.Lacks = c.Lacks
 	addObject := func(o runtime.Object) error {
 		in.addObject(o.(client.Object))
@@ -96,6 +101,23 @@ func Read(ctx context.Context, r client.Reader, namespace string, everywhere boo
 		}
 	}
 	return in, nil
+}
+
+// readCircumstances asks the API server about the sets that have a stand-in, and about those that it holds by their label alone.
+func readCircumstances(ctx context.Context, c *snapshot.Cluster, standIns []v1alpha1.LiStatefulSet, sets []appsv1.StatefulSet) map[types.NamespacedName]guarding.Circumstances {
+	all := map[types.NamespacedName]guarding.Circumstances{}
+	for i := range standIns {
+		s := &standIns[i]
+		all[client.ObjectKeyFromObject(s)] = c.Circumstances(ctx, s.Namespace, s.Name, snapshot.AnyPodOf(s))
+	}
+	for i := range sets {
+		s := &sets[i]
+		_, isAsked := all[client.ObjectKeyFromObject(s)]
+		if !isAsked && metav1.HasLabel(s.ObjectMeta, v1alpha1.LabelPolicy) {
+			all[client.ObjectKeyFromObject(s)] = c.Circumstances(ctx, s.Namespace, s.Name, v1alpha1.PodName(s.Name, 0, 0))
+		}
+	}
+	return all
 }
 
 // readOwners lists the kinds that stand between a pod with a PVC and its top owner, if there is such a pod.
@@ -122,8 +144,14 @@ func readOwners(ctx context.Context, c *snapshot.Cluster, where client.InNamespa
 	return lists, err
 }
 
-// Kinds are the kinds that a scan reads from a file, each with its constructor.
-var Kinds = map[schema.GroupVersionKind]func() client.Object{
+// ReadsKind reports whether a scan reads a kind from a file, or tells that it does not.
+func ReadsKind(kind schema.GroupVersionKind) bool {
+	_, isRead := kinds[kind]
+	return isRead || mayHavePods(kind)
+}
+
+// kinds are the kinds that a scan reads from a file, each with its constructor.
+var kinds = map[schema.GroupVersionKind]func() client.Object{
 	guard.StatefulSetKind: func() client.Object { return &appsv1.StatefulSet{} },
 	policyv1.SchemeGroupVersion.WithKind("PodDisruptionBudget"): func() client.Object { return &policyv1.PodDisruptionBudget{} },
 	networkingv1.SchemeGroupVersion.WithKind("NetworkPolicy"):   func() client.Object { return &networkingv1.NetworkPolicy{} },
@@ -133,7 +161,7 @@ var Kinds = map[schema.GroupVersionKind]func() client.Object{
 	{Group: policyv1.GroupName, Version: "v1beta1", Kind: "PodDisruptionBudget"}: func() client.Object { return &policyv1.PodDisruptionBudget{} },
 }
 
-// FromManifests returns the Input for manifests of Kinds. Those without a namespace are put into the given one.
+// FromManifests returns the Input for the manifests that ReadsKind accepts. Those without a namespace are put into the given one.
 func FromManifests(manifests []*unstructured.Unstructured, namespace string) (Input, error) {
 	in := Input{StandInsUnknown: true, FromFiles: true}
 	for _, m := range manifests {
@@ -143,7 +171,12 @@ func FromManifests(manifests []*unstructured.Unstructured, namespace string) (In
 			}
 			continue
 		}
-		o := Kinds[m.GroupVersionKind()]()
+		if mayHavePods(m.GroupVersionKind()) {
+			in.CustomResources = append(in.CustomResources,
+				CustomResource{Namespace: cmp.Or(m.GetNamespace(), namespace), Name: m.GetName(), Kind: m.GetKind(), Recipe: recipeFor(m.GetKind())})
+			continue
+		}
+		o := kinds[m.GroupVersionKind()]()
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, o); err != nil {
 			return Input{}, fmt.Errorf("%s %.80q: %w; kubectl apply --dry-run=server names the field", m.GetKind(), m.GetName(), err)
 		}

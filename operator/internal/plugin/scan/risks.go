@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
@@ -28,7 +29,14 @@ func (g *group) drainRisks(now guardState, visibility Visibility) (all []risk) {
 	case g.system != nil && g.system.plain && !g.operatorFailsOver():
 		all = append(all, risk{pauses, "no failover that Assent knows of: writes pause while the primary is away"})
 	}
+	state := g.guardOf(g.members[0].setName())
 	holdsDrains := now.inForce && now.holds.Has(v1alpha1.HeldDrains)
+	switch {
+	case state.Eviction == guarding.Refused:
+		all = append(all, risk{blocks, "its evictions are refused, since Assent's operator does not answer"})
+	case state.OperatorDown && holdsDrains:
+		all = append(all, risk{unguarded, "no policy is asked, since Assent's operator does not answer"})
+	}
 	if holdsDrains && visibility == Unseen && pods > 1 {
 		all = append(all, risk{blocks, "it waits, since the ACM cannot see the members"})
 	}
@@ -60,7 +68,7 @@ func (g *group) memberRisks(m *member, now guardState) (all []risk) {
 		all = append(all, risk{unguarded, fmt.Sprintf("%s owns %s and may drop its label, which ends the guard", m.owner, m.Name)})
 	}
 	if set := g.setNamed(m.setName()); set != nil {
-		if veto := workload.FactsOf(set).Veto; veto != nil {
+		if veto := workload.FactsOf(set).Veto; veto != nil && g.guardOf(set.Name).Holds(v1alpha1.HeldDrains) {
 			all = append(all, risk{blocks, "it waits: " + veto.Message})
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/plan/guard"
@@ -34,7 +35,11 @@ type Input struct {
 	AllNamespaces bool
 	// Local are the pods whose data is on their node's disks.
 	Local map[types.NamespacedName]bool
-	Lacks []string
+	// Circumstances are what the API server says about each set that has a stand-in or the label.
+	Circumstances map[types.NamespacedName]guarding.Circumstances
+	// CustomResources are those of the files.
+	CustomResources []CustomResource
+	Lacks           []string
 }
 
 // Namespace has the objects of one namespace.
@@ -55,8 +60,10 @@ type Namespace struct {
 // Report is what -o json prints.
 type Report struct {
 	Applications []Application `json:"applications"`
-	NotInstalled bool          `json:"notInstalled,omitempty"`
-	Lacks        []string      `json:"lacks,omitempty"`
+	// NotScanned are the custom resources of the files.
+	NotScanned   []CustomResource `json:"notScanned,omitempty"`
+	NotInstalled bool             `json:"notInstalled,omitempty"`
+	Lacks        []string         `json:"lacks,omitempty"`
 	// Sum is there if all namespaces were asked for.
 	Sum *Sum `json:"sum,omitempty"`
 }
@@ -67,6 +74,8 @@ type Application struct {
 	Name      string `json:"name"`
 	// System is the name of its policy; empty when none is recognized.
 	System string `json:"system,omitempty"`
+	// Recipe names a system for which no policy ships, and the manual has one.
+	Recipe string `json:"recipe,omitempty"`
 	Sets   []Set  `json:"sets"`
 	// Owner is the top owner, as far as Kubernetes' own kinds tell.
 	Owner string `json:"owner,omitempty"`
@@ -139,7 +148,7 @@ func (w Request) chooseGroups(all [][]*member) (groups [][]*member) {
 
 // Make builds the report of a scan. Applications are sorted by namespace, and by the name of their first set.
 func Make(in Input, systems Systems, shell cause.Shell, request Request) *Report {
-	r := &Report{Applications: []Application{}, NotInstalled: in.NotInstalled, Lacks: in.Lacks}
+	r := &Report{Applications: []Application{}, NotScanned: in.CustomResources, NotInstalled: in.NotInstalled, Lacks: in.Lacks}
 	for _, name := range slices.Sorted(maps.Keys(in.Namespaces)) {
 		n := in.Namespaces[name]
 		slices.SortFunc(n.Sets, func(a, b appsv1.StatefulSet) int { return strings.Compare(a.Name, b.Name) })
@@ -194,6 +203,8 @@ func (g *group) baseApplication() Application {
 	g.addProtection(&a)
 	if g.system != nil {
 		a.System = g.system.Policy
+	} else {
+		a.Recipe = recipeFor(mainContainer(g.members[0].podSpec(), "").Image)
 	}
 	return a
 }

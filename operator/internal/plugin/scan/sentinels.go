@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/api/connection"
 )
 
 // adoptSentinels gives servers the system of their Sentinels. If those have a set of their own, the servers look like plain replication.
@@ -27,6 +29,9 @@ func plainServers(all []*member) []*member {
 func (m *member) mayWatch(servers *member) bool {
 	if m.system == nil || len(m.system.Signs) == 0 || !m.system.Runs(servers.podSpec()) {
 		return false
+	}
+	if connection.RedisPartOf(m.podSpec()) == connection.OnlySentinel {
+		return true
 	}
 	return m.system.Listens(m.podSpec()) && !servers.system.Listens(m.podSpec())
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
@@ -99,28 +102,46 @@ func (g *group) managedState(set *v1alpha1.LiStatefulSet) guardState {
 
 // policyEffect reports whether a policy that all sets request is in force, and describes that.
 func (g *group) policyEffect(policy string, own *v1alpha1.Policy) (holds bool, text string) {
-	withoutStandIn := slices.IndexFunc(g.members, func(m *member) bool {
-		return m.managed == "" && !g.setNamed(m.setName()).StandsIn()
-	})
-	switch {
-	case own != nil && own.Spec.Mode == v1alpha1.PolicyObserve:
-		return false, fmt.Sprintf("no: Policy %s has mode Observe", policy)
-	case g.in.NotInstalled:
-		return false, fmt.Sprintf("no: it is assigned policy %s, and Assent is not installed", policy)
-	case withoutStandIn >= 0 && !g.in.StandInsUnknown:
-		return false, fmt.Sprintf("no: %s is assigned policy %s, and that has no effect", g.members[withoutStandIn].Name, policy)
-	case g.in.FromFiles:
+	asksToObserve := own != nil && own.Spec.Mode == v1alpha1.PolicyObserve
+	for _, m := range g.members {
+		state := g.guardOf(m.setName())
+		if m.managed == "" && !g.setNamed(m.setName()).StandsIn() { // a LiStatefulSet may have its name
+			state.Mode = guarding.NotGuarded
+		}
+		switch {
+		case state.Mode == guarding.Suspended:
+			return false, "no: Assent is suspended"
+		case state.Mode == guarding.Observed && !state.Unheld:
+			return false, fmt.Sprintf("only partly: Policy %s has mode Observe, so only the cap and the platform's floor hold", policy)
+		case asksToObserve:
+			return false, fmt.Sprintf("no: Policy %s has mode Observe", policy)
+		case state.Mode == guarding.Observed:
+			return false, fmt.Sprintf("no: Policy %s was only observed when the operator last looked", policy)
+		case g.in.NotInstalled:
+			return false, fmt.Sprintf("no: it is assigned policy %s, and Assent is not installed", policy)
+		case state.Mode == guarding.NotGuarded && state.Eviction == guarding.Refused:
+			return false, fmt.Sprintf("not yet: %s is assigned policy %s, and its evictions are refused until the operator answers", m.Name, policy)
+		case state.Mode == guarding.NotGuarded && m.managed == "" && !g.in.StandInsUnknown:
+			return false, fmt.Sprintf("no: %s is assigned policy %s, and that has no effect", m.Name, policy)
+		}
+	}
+	if g.in.FromFiles {
 		return true, "once applied, by policy " + policy
 	}
 	return true, "by policy " + policy
 }
 
-func (g *group) policyNamed(name string) *v1alpha1.Policy {
-	if at := slices.IndexFunc(g.Policies, func(p v1alpha1.Policy) bool { return p.Name == name }); at >= 0 {
-		return &g.Policies[at]
+// guardOf returns how the set of that name is guarded right now.
+func (g *group) guardOf(name string) guarding.State {
+	set := g.setNamed(name)
+	c := g.in.Circumstances[types.NamespacedName{Namespace: g.members[0].Namespace, Name: name}]
+	if set != nil {
+		c.Policy = g.policyNamed(set.Spec.Policy)
 	}
-	return nil
+	return guarding.Of(set, c)
 }
+
+func (g *group) policyNamed(name string) *v1alpha1.Policy { return g.Policies.Named(name) }
 
 // policySelecting returns the Policy that selects the member's StatefulSet or its pods, or nil.
 func (g *group) policySelecting(m *member) *v1alpha1.Policy {

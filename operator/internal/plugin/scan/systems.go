@@ -61,15 +61,16 @@ func Shipped() (Systems, error) {
 		checks := data.Apps[s.Policy].Config.Checks
 		quorum := checks["quorum"]
 		s.hasQuorum = quorum != nil && quorum != false
-		budget, _ := checks["budget"].(map[string]any)
-		limits, _ := budget["application"].(map[string]any)
+		caps, _ := checks["budget"].(map[string]any)
+		limits, _ := caps["application"].(map[string]any)
 		s.goesByZone = limits["at_once"] == true
 		restart, _ := checks["restart"].(map[string]any)
 		s.mayHoldPermanently = restart["final"] != nil
 		all = append(all, s)
 	}
+	catalog := all.catalog()
 	for _, s := range all {
-		s.plain = len(s.Signs) == 0 && slices.ContainsFunc(all, func(o *System) bool { return o != s && o.sharesImage(s) })
+		s.plain = catalog.IsPlain(s.Policy)
 	}
 	return all, nil
 }
@@ -82,8 +83,12 @@ func decodeBundleFile(folder, file string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-func (s *System) sharesImage(other *System) bool {
-	return slices.ContainsFunc(s.Images, func(image string) bool { return slices.Contains(other.Images, image) })
+func (all Systems) catalog() connection.Catalog {
+	catalog := connection.Catalog{}
+	for _, s := range all {
+		catalog[s.Policy] = s.Hints
+	}
+	return catalog
 }
 
 // Named returns the system of a shipped policy, or nil.
@@ -94,21 +99,7 @@ func (all Systems) Named(policy string) *System {
 	return nil
 }
 
-// recognizeSystem returns the system that a pod runs. It returns nil if none or several fit: a wrong one is worse than none.
+// recognizeSystem returns the system that a pod runs, or nil.
 func (all Systems) recognizeSystem(spec *corev1.PodSpec) *System {
-	fits := all.filter(func(s *System) bool { return s.Runs(spec) && (len(s.Signs) == 0 || s.Shows(spec)) })
-	showsOtherBundle := func(s *System) bool { return len(fits) > 0 && s.sharesImage(fits[0]) && s.Shows(spec) }
-	if signed := fits.filter(func(s *System) bool { return !s.plain }); len(signed) > 0 {
-		fits = signed
-	} else if slices.ContainsFunc(all, showsOtherBundle) {
-		return nil // it has the sign of a bundle that it does not fit, as Galera's arbitrator does
-	}
-	if len(fits) != 1 {
-		return nil
-	}
-	return fits[0]
-}
-
-func (all Systems) filter(keep func(*System) bool) Systems {
-	return slices.DeleteFunc(slices.Clone(all), func(s *System) bool { return !keep(s) })
+	return all.Named(all.catalog().Recognize(spec))
 }

@@ -82,7 +82,7 @@ func (p *page) writeApplication(a *report.Application) {
 	})
 	rows := [][]span{headingRow("TURN", "POD", "ROLE", "NODE", "STEP", "VERDICT", "REASON")}
 	for _, s := range shown {
-		rows = append(rows, p.stepRow(a.Policy, s))
+		rows = append(rows, p.stepRow(a.Bundle, s))
 	}
 	if len(shown) > 0 {
 		for _, line := range alignColumns(rows) {
@@ -126,7 +126,7 @@ func describeRounds(steps []report.Step) (lines []string) {
 	}
 }
 
-func (p *page) stepRow(policy string, s report.Step) []span {
+func (p *page) stepRow(bundle string, s report.Step) []span {
 	var reasons []string
 	for _, r := range s.Reasons {
 		reasons = append(reasons, strings.TrimSuffix(r.Code+": "+r.Message, ": "))
@@ -145,7 +145,7 @@ func (p *page) stepRow(policy string, s report.Step) []span {
 	}
 	step := waitreason.Type(s.Type, v1alpha1.CauseRollout) // a preview is of an edit
 	return []span{
-		{text: turn}, {text: s.Pod}, {text: roleName(policy, s.Role)}, {text: node}, {text: step}, stateSpan(s.Verdict),
+		{text: turn}, {text: s.Pod}, {text: roleName(bundle, s.Role)}, {text: node}, {text: step}, stateSpan(s.Verdict),
 		{text: cmp.Or(strings.Join(reasons, "; "), s.Note)},
 	}
 }

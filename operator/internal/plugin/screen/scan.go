@@ -16,7 +16,7 @@ func Scan(r *scan.Report, style Style) string {
 	var singles []*scan.Application
 	for i := range r.Applications {
 		a := &r.Applications[i]
-		if a.Replicas() == 1 && a.Visibility != scan.Unseen && !p.Wide {
+		if a.Replicas() == 1 && a.Visibility != scan.Unseen && !a.HasMisplacedLabel && !p.Wide {
 			singles = append(singles, a)
 			continue
 		}
@@ -24,8 +24,9 @@ func Scan(r *scan.Report, style Style) string {
 		p.writeScannedApplication(a)
 	}
 	p.writeSinglePods(singles)
+	p.writeCustomResources(r.NotScanned)
 	switch {
-	case len(r.Applications) == 0:
+	case len(r.Applications)+len(r.NotScanned) == 0:
 		p.writeLine(plainSpan("No StatefulSet and no pod with a PVC is here. -n chooses another namespace, and -A all."))
 	case r.NotInstalled:
 		p.startParagraph()
@@ -37,6 +38,21 @@ func Scan(r *scan.Report, style Style) string {
 		p.writeTotals(r.Sum)
 	}
 	return p.String()
+}
+
+func (p *page) writeCustomResources(all []scan.CustomResource) {
+	for _, o := range all {
+		p.startParagraph()
+		p.writeLine(span{o.Namespace + "/" + o.Name, bold}, plainSpan("  %s", o.Kind))
+		p.writeLabeled("Note", "not scanned; if an operator creates pods for it, scan the cluster once they run")
+		p.writeRecipe(o.Recipe)
+	}
+}
+
+func (p *page) writeRecipe(system string) {
+	if system != "" {
+		p.writeLabeled("Recipe", "no policy for "+system+" ships, but docs/other-systems.md has one to copy")
+	}
 }
 
 func (p *page) writeSinglePods(all []*scan.Application) {
@@ -106,7 +122,7 @@ func (p *page) writeWorkloads(a *scan.Application) {
 }
 
 func (p *page) writeScannedApplication(a *scan.Application) {
-	p.writeLine(span{a.Namespace + "/" + a.Name, bold}, plainSpan("  %s", cmp.Or(a.System, "no system recognized")))
+	p.writeLine(span{a.Namespace + "/" + a.Name, bold}, plainSpan("  %s", cmp.Or(a.System, a.Recipe, "no system recognized")))
 	p.writeWorkloads(a)
 	p.writeLabeled("Guarded", a.Guard)
 	switch a.Visibility {
@@ -132,6 +148,7 @@ func (p *page) writeScannedApplication(a *scan.Application) {
 		p.writeLine(labelSpan("To guard"), span{a.Command, cyan})
 	}
 	p.writeToDos(a)
+	p.writeRecipe(a.Recipe)
 	switch {
 	case a.Visibility != scan.PodsOnly:
 	case a.Guard == "":

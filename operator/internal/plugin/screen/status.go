@@ -10,6 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"assent.dev/assent/operator/api/guarding"
+	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plugin/report"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
@@ -98,15 +100,30 @@ func vetoLine(s *report.Set) string {
 	return "drains wait: " + s.Veto.Code + ": " + s.Veto.Message
 }
 
+// drainableCell says whether a drain would go on. For an observed set it says what mode Enforce would do, which is what a trial is for.
 func drainableCell(s *report.Set) span {
 	switch {
-	case s.Drainable == nil:
+	case s.Eviction == guarding.Refused:
+		return span{"no", red}
+	case s.Mode == guarding.Observed && s.DrainableIfEnforced != nil:
+		cell := findingCell(s.DrainableIfEnforced)
+		cell.text += ", if enforced"
+		return cell
+	case s.Eviction == guarding.Passes:
+		return span{text: "not held"}
+	}
+	return findingCell(s.Drainable)
+}
+
+func findingCell(f *drainable.Finding) span {
+	switch {
+	case f == nil:
 		return span{}
-	case s.Drainable.Status == metav1.ConditionTrue:
+	case f.Status == metav1.ConditionTrue:
 		return span{"yes", green}
-	case s.Drainable.Status == metav1.ConditionUnknown:
+	case f.Status == metav1.ConditionUnknown:
 		return span{"unknown", yellow}
-	case s.Drainable.Planned():
+	case f.Planned():
 		return span{"not now", yellow}
 	}
 	return span{"no", red}
@@ -114,7 +131,14 @@ func drainableCell(s *report.Set) span {
 
 // drainableLine returns why the next drain would wait, or why that is unknown. It is empty if vetoLine says the same.
 func drainableLine(s *report.Set) string {
+	forecast := s.DrainableIfEnforced
 	switch {
+	case s.Eviction == guarding.Refused:
+		return "a drain would not end, since Assent's operator does not answer"
+	case forecast != nil && forecast.Denied():
+		return "under mode Enforce, a drain would be denied: " + forecast.Text()
+	case forecast != nil && forecast.Status == metav1.ConditionFalse:
+		return "under mode Enforce, a drain would wait: " + forecast.Text()
 	case s.Drainable == nil, s.Drainable.Status == metav1.ConditionTrue:
 		return ""
 	case s.Drainable.Status == metav1.ConditionUnknown:
@@ -171,7 +195,7 @@ func (p *page) writeSetTree(s *report.Set) {
 	if s.Unheld {
 		p.writeLine(span{"└─ ", faint}, plainSpan("Kubernetes alone updates, scales in and evicts its pods"))
 	} else {
-		p.writePods(s.Policy, s.Pods)
+		p.writePods(s.Bundle, s.Pods)
 	}
 	if s.Why != "" {
 		p.writeLine(span{"why: ", faint}, span{text: s.Why})
@@ -248,7 +272,7 @@ func treeConnector(last bool) string {
 }
 
 // writePods writes the table of pods. It omits a pod's message if the previous pod has the same one.
-func (p *page) writePods(policy string, all []report.Pod) {
+func (p *page) writePods(bundle string, all []report.Pod) {
 	if len(all) == 0 {
 		p.writeLine(span{"└─ ", faint}, plainSpan("no pods"))
 		return
@@ -257,7 +281,7 @@ func (p *page) writePods(policy string, all []report.Pod) {
 	rows := [][]span{append([]span{{text: "pods"}}, headingRow("STATE", "ROLE", "ZONE", "VERDICT", "REASON", "SINCE", "NODE", "REVISION", "OPERATION")...)}
 	for i, pod := range shown {
 		row := []span{
-			{text: treeConnector(i == len(shown)-1 && summary == "") + pod.Name}, stateSpan(pod.State), {text: roleName(policy, pod.Role)}, {text: pod.Zone}, stateSpan(pod.Verdict),
+			{text: treeConnector(i == len(shown)-1 && summary == "") + pod.Name}, stateSpan(pod.State), {text: roleName(bundle, pod.Role)}, {text: pod.Zone}, stateSpan(pod.Verdict),
 			{text: pod.Reason}, {text: p.formatAge(pod.Since)}, {}, {}, {},
 		}
 		if p.Wide {

@@ -18,7 +18,14 @@ var membersCells = map[report.Members]span{
 	report.MembersNotSeen:  {"not seen", red},
 }
 
-// Trial renders a table with one row for each application, then why members are not seen, and the totals.
+var nextDrainCells = map[report.NextDrain]span{
+	report.DrainPasses:  {"passes", green},
+	report.DrainWaits:   {"waits", yellow},
+	report.DrainUnknown: {"unknown", yellow},
+	report.DrainDenied:  {"denied", red},
+}
+
+// Trial renders a table with one row for each application, then what stands in the way of each, and the totals.
 func Trial(t *report.Trial, style Style) string {
 	p := &page{Style: style}
 	if len(t.Applications) == 0 {
@@ -26,11 +33,11 @@ func Trial(t *report.Trial, style Style) string {
 		p.writeMissing(t.Lacks)
 		return p.String()
 	}
-	rows := [][]span{headingRow("APPLICATION", "MEMBERS", "STEPS", "WOULD HOLD", "NO FACTS", "PDB TOO", "NOT JUDGED", "SINCE", "EXAMPLE")}
+	rows := [][]span{headingRow("APPLICATION", "NEXT DRAIN", "MEMBERS", "STEPS", "WOULD HOLD", "NO FACTS", "PDB TOO", "NOT JUDGED", "SINCE", "EXAMPLE")}
 	for i := range t.Applications {
 		a := &t.Applications[i]
 		rows = append(rows, []span{
-			plainSpan("%s/%s", a.Namespace, a.Name), membersCells[a.Members],
+			plainSpan("%s/%s", a.Namespace, a.Name), nextDrainCells[a.NextDrain], membersCells[a.Members],
 			plainSpan("%d", a.Steps.Seen), plainSpan("%d", a.Steps.Held), plainSpan("%d", a.Steps.NoFacts), plainSpan("%d", a.Steps.HeldByPDB), plainSpan("%d", a.Steps.NotJudged),
 			{text: p.formatAge(a.Since)}, {text: p.describeExample(a.Example)},
 		})
@@ -38,8 +45,9 @@ func Trial(t *report.Trial, style Style) string {
 	for _, line := range alignColumns(rows) {
 		p.writeLine(line...)
 	}
-	p.writeUnseenMembers(t)
+	p.writeTrialObstacles(t)
 	p.startParagraph()
+	p.writeWrapped(span{}, "", span{text: describeNextDrains(t)})
 	p.writeWrapped(span{}, "", plainSpan("%s Assent would have held %d of %s for a real reason.", TrialVisibility(t), t.Steps.Held, countOf(int(t.Steps.Seen), "step")))
 	p.writeMissing(t.Lacks)
 	return p.String()
@@ -61,14 +69,33 @@ func (p *page) describeExample(s *v1alpha1.ObservedStep) string {
 	return fmt.Sprintf("%s of %s: %s: %s", waitreason.Type(s.Type, ""), s.Pod, s.Reason.Code, message)
 }
 
-func (p *page) writeUnseenMembers(t *report.Trial) {
-	if t.Count(report.MembersNotSeen)+t.Count(report.MembersUnknown) > 0 {
-		p.startParagraph()
+func describeNextDrains(t *report.Trial) string {
+	text := fmt.Sprintf("Under mode Enforce, %s could be drained now, %d would wait, and %d would be denied.",
+		countOf(t.CountDrains(report.DrainPasses), "application"), t.CountDrains(report.DrainWaits), t.CountDrains(report.DrainDenied))
+	if unknown := t.CountDrains(report.DrainUnknown); unknown > 0 {
+		text += fmt.Sprintf(" For %d that is not known yet.", unknown)
 	}
+	return text
+}
+
+// writeTrialObstacles writes for each application why its members are not seen, or else why its drain would not pass.
+func (p *page) writeTrialObstacles(t *report.Trial) {
+	isFirst := true
 	for i := range t.Applications {
 		a := &t.Applications[i]
-		if a.Members == report.MembersNotSeen || a.Members == report.MembersUnknown {
-			p.writeWrapped(span{a.Namespace + "/" + a.Name + ": ", bold}, "  ", span{text: a.WhyNotSeen})
+		obstacle := ""
+		switch {
+		case a.Members == report.MembersNotSeen, a.Members == report.MembersUnknown:
+			obstacle = a.WhyNotSeen
+		case a.Forecast != nil:
+			obstacle = a.Forecast.Text()
+		default:
+			continue
 		}
+		if isFirst {
+			p.startParagraph()
+			isFirst = false
+		}
+		p.writeWrapped(span{a.Namespace + "/" + a.Name + ": ", bold}, "  ", span{text: obstacle})
 	}
 }

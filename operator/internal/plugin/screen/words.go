@@ -31,4 +31,4 @@ var roleNames = map[string]map[string]string{
 }
 
 // roleName returns a member's role as its database calls it.
-func roleName(policy, role string) string { return cmp.Or(roleNames[policy][role], role) }
+func roleName(bundle, role string) string { return cmp.Or(roleNames[bundle][role], role) }

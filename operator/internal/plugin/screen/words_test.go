@@ -20,7 +20,7 @@ func TestRoleName(t *testing.T) {
 	t.Run("column", func(t *testing.T) {
 		steps := []report.Step{{Pod: "db-0", Role: "leader"}, {Pod: "db-1", Role: "follower"}, {Pod: "db-2", Role: "unhealthy"}}
 		for policy, want := range map[string]string{"postgresql": `(?s)primary.*replica.*unhealthy`, "etcd": `(?s)leader.*follower.*unhealthy`} {
-			require.Regexp(t, want, Preview(&report.Preview{Applications: []report.Application{{Policy: policy, Steps: steps}}}, Style{Limit: len(steps)}))
+			require.Regexp(t, want, Preview(&report.Preview{Applications: []report.Application{{Policy: "db-guard", Bundle: policy, Steps: steps}}}, Style{Limit: len(steps)}))
 		}
 	})
 	t.Run("policies are shipped", func(t *testing.T) {

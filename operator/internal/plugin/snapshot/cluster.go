@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/guard"
@@ -25,12 +26,15 @@ import (
 // Cluster reads objects for one report.
 type Cluster struct {
 	Client client.Reader
-	// Probes tests whether Assent is suspended, and may be nil.
+	// Probes tests whether Assent is suspended or down, and may be nil.
 	Probes probe.DryRun
 	// Suspended is true once a suspended set has been read.
 	Suspended bool
 	// Lacks has one line for each piece of information that could not be read.
 	Lacks []string
+
+	// ofCluster is nil until Probes has been asked.
+	ofCluster *guarding.Circumstances
 }
 
 // NoteMissing adds a line to Lacks, unless it is there already.
@@ -179,7 +183,7 @@ func (c *Cluster) readSetObjects(ctx context.Context, list []v1alpha1.LiStateful
 			unguarded = append(unguarded, w)
 		}
 	}
-	c.readSuspension(ctx, sets)
+	c.readCircumstances(ctx, sets)
 	for _, s := range sets {
 		s.Application = byApplication[s.ApplicationKey()]
 		if err := c.readPodsAndNodes(ctx, s); err != nil {

@@ -21,13 +21,3 @@ func Policies(ctx context.Context, r client.Reader, namespace string) (guard.Pol
 	}
 	return list.Items, nil
 }
-
-// Observed reports whether the set's Policy has mode Observe.
-func (s *Set) Observed() bool {
-	for i := range s.Policies {
-		if p := &s.Policies[i]; p.Name == s.Spec.Policy {
-			return p.Spec.Mode == v1alpha1.PolicyObserve
-		}
-	}
-	return guard.Observes(s.LiStatefulSet)
-}

@@ -5,6 +5,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/model/workload"
@@ -23,13 +24,12 @@ type Set struct {
 	Policies guard.Policies
 	// Application has all sets that share this one's policy and cap, this one included.
 	Application []*Set
-	// Suspended is true if the set is guarded and Assent is suspended.
-	Suspended bool
 	// Network is read only for why, and only while the ACM cannot see the members.
 	Network *cause.Network
 
-	pods  []corev1.Pod
-	nodes map[string]cause.Node
+	circumstances guarding.Circumstances
+	pods          []corev1.Pod
+	nodes         map[string]cause.Node
 }
 
 // ApplicationKey returns the namespace and name of the set's application.
@@ -42,7 +42,7 @@ func (s *Set) WorkloadKind() string { return workload.FactsOf(s.LiStatefulSet).K
 
 // StatusIsStale reports whether the operator has not processed the latest edit of the set or its workload yet.
 func (s *Set) StatusIsStale() bool {
-	if s.Suspended { // no edit waits for the operator
+	if s.IsSuspended() { // no edit waits for the operator
 		return false
 	}
 	if s.Status.ObservedGeneration < s.Generation {

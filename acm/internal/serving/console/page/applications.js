@@ -39,7 +39,7 @@ function Row({ a }) {
   const others = a.denied + a.waiting + a.running - 1;
   return html`<li>
     <a class="row" href=${link(a)}>
-      <span class="who"><strong>${a.name}</strong><small>${[a.namespace, podWords(a)].filter(Boolean).join(" · ")}</small></span>
+      <span class="who"><strong>${a.name}</strong><small>${[a.namespace, podWords(a), a.unheld?.toLowerCase()].filter(Boolean).join(" · ")}</small></span>
       <span class="what">
         ${cause && html`<${Reasons} of=${[withSubject(cause)]} />`}
         ${!cause && first && html`<${Reasons} of=${first.state === "running" ? [] : first.reasons?.slice(0, 1)} />`}

@@ -9,17 +9,17 @@ import (
 // liftedByZone is the key with which a budget lets a set's atOnce lift its max_unavailable.
 const liftedByZone = "at_once"
 
-// withFirmBudgets returns a Policy's checks, or its list of overrides, so that no atOnce lifts a max_unavailable that the team has written.
+// withFirmCaps returns a Policy's checks, or its list of overrides, so that no atOnce lifts a max_unavailable that the team has written.
 // The merge would otherwise keep the bundle's at_once beside the team's number. Text that cannot be read is returned as it is.
-func (b *Bundle) withFirmBudgets(raw []byte) []byte {
+func (b *Bundle) withFirmCaps(raw []byte) []byte {
 	var written any
 	if util.UnmarshalJSON(raw, &written) != nil {
 		return raw
 	}
-	changed := b.makeBudgetsFirm(objectIn(written))
+	changed := b.makeCapsFirm(objectIn(written))
 	overrides, _ := written.([]any)
 	for _, override := range overrides {
-		changed = b.makeBudgetsFirm(objectIn(override, "checks")) || changed
+		changed = b.makeCapsFirm(objectIn(override, "checks")) || changed
 	}
 	firm, err := json.Marshal(written)
 	if !changed || err != nil {
@@ -28,8 +28,8 @@ func (b *Bundle) withFirmBudgets(raw []byte) []byte {
 	return firm
 }
 
-// makeBudgetsFirm edits the checks in place, and reports whether it has.
-func (b *Bundle) makeBudgetsFirm(checks map[string]any) (changed bool) {
+// makeCapsFirm edits the checks in place, and reports whether it has.
+func (b *Bundle) makeCapsFirm(checks map[string]any) (changed bool) {
 	for grouping, written := range objectIn(checks, "budget") {
 		limits := objectIn(written)
 		bundleLifts := objectIn(b.Config(), "checks", "budget", grouping)[liftedByZone] == true

@@ -6,17 +6,6 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
-// HeldSteps returns the kinds of step that wait for the set's policy, or nil if all do.
-func HeldSteps(set *v1alpha1.LiStatefulSet) v1alpha1.Holds {
-	if !set.StandsIn() {
-		return nil
-	}
-	return set.Spec.Guards.Held()
-}
-
-// WaitsForPolicy reports whether this kind of step waits for the set's policy.
-func (s *Set) WaitsForPolicy(step v1alpha1.Held) bool { return HeldSteps(s.LiStatefulSet).Has(step) }
-
 // JoinSteps returns a text such as "drains and scale-ins".
 func JoinSteps(steps v1alpha1.Holds) string {
 	var words []string

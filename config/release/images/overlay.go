@@ -1,0 +1,34 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// unownedRepository is the default, for images that are loaded onto the nodes. On Docker Hub the name is not ours.
+const unownedRepository = "assent"
+
+// writeOverlay writes DIR/install, an overlay of config/all with these images. DIR is the repository's bin. Pushed images are named by
+// their digests too, so that a tag which is pushed again is a change that the cluster rolls out.
+func writeOverlay(o options, images []image) error {
+	var text strings.Builder
+	text.WriteString("# Written by make images.\nresources:\n")
+	base := "../../config/all"
+	if o.repository == unownedRepository {
+		base = "../../config/overlays/loaded"
+	}
+	fmt.Fprintf(&text, "  - %s\nimages:\n", base)
+	for n, i := range images {
+		fmt.Fprintf(&text, "  - name: %s/%s\n    newName: %q\n    newTag: %q\n", unownedRepository, o.names[n], o.repository+"/"+o.names[n], o.tag)
+		if o.push {
+			fmt.Fprintf(&text, "    digest: %s\n", i.digest)
+		}
+	}
+	dir := filepath.Join(o.dir, "install")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text.String()), 0o644)
+}

@@ -1,0 +1,55 @@
+package drainable
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"assent.dev/assent/operator/api/guarding"
+	"assent.dev/assent/operator/api/v1alpha1"
+)
+
+func TestIfEnforced(t *testing.T) {
+	needsDecision := func(code, setting string) v1alpha1.Reason {
+		return v1alpha1.Reason{Code: code, Message: "why", Author: v1alpha1.AuthorPolicy, Ends: v1alpha1.EndsWithDecision, Cost: v1alpha1.CostsPause, Setting: setting}
+	}
+	cache := Preview{Denied: true, Reasons: []v1alpha1.Reason{
+		needsDecision("guard.not_on_disk", `{"guard":{"accept_data_loss":true}}`), needsDecision("x.outage", `{"guard":{"x":1},"restart":{"outage":"unavoidable"}}`),
+	}}
+	denied := IfEnforced.OfPod(idleSet(), "db-0", v1alpha1.Reason{}, cache)
+
+	t.Run("a denial has the checks of all its reasons, also once it is stored", func(t *testing.T) {
+		require.True(t, denied.Denied())
+		require.JSONEq(t, `{"guard": {"accept_data_loss": true, "x": 1}, "restart": {"outage": "unavoidable"}}`, denied.Checks)
+		set := idleSet()
+		set.Status.Conditions = IfEnforced.Make(set, denied, Suspicion{Since: noon.Add(-confirmFor)}, noon).Conditions
+		require.Equal(t, &denied, Forecast(set))
+		require.Nil(t, Current(set), "Drainable says what happens today")
+
+		set.Status.Conditions = IfEnforced.Withdraw(set).Conditions
+		require.Nil(t, Forecast(set))
+	})
+	t.Run("two voters are denied, though their rule only defers", func(t *testing.T) {
+		voters := Preview{Reasons: []v1alpha1.Reason{{Code: "quorum.majority", Author: v1alpha1.AuthorPolicy, Kind: v1alpha1.KindFinal}}}
+		require.JSONEq(t, `{"restart": {"outage": "unavoidable"}}`, IfEnforced.OfPod(idleSet(), "db-0", v1alpha1.Reason{}, voters).Checks)
+	})
+	t.Run("a lagging replica does not hide a denial", func(t *testing.T) {
+		require.False(t, IfEnforced.IsAnsweredBy(lagging("")))
+		require.Equal(t, denied, lagging("").With(denied).With(lagging("")))
+	})
+	t.Run("Drainable keeps its reason", func(t *testing.T) {
+		require.Equal(t, reasonHeld, AsItIs.OfPod(idleSet(), "db-0", v1alpha1.Reason{}, cache).Reason)
+	})
+	t.Run("every pod is previewed", func(t *testing.T) {
+		var pods []string
+		for i := range 3 * maxPods {
+			pods = append(pods, fmt.Sprint("db-", i))
+		}
+		require.ElementsMatch(t, pods, IfEnforced.Sample(idleSet(), pods, Suspicion{}, noon))
+	})
+	t.Run("only an observed set is asked", func(t *testing.T) {
+		require.True(t, IfEnforced.AppliesTo(guarding.State{Mode: guarding.Observed}))
+		require.False(t, IfEnforced.AppliesTo(guarding.State{Mode: guarding.Enforced}))
+	})
+}

@@ -1,0 +1,45 @@
+package report
+
+import (
+	"context"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"assent.dev/assent/operator/api/guarding"
+	"assent.dev/assent/operator/internal/model/workload"
+	"assent.dev/assent/operator/internal/plan/drainable"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
+)
+
+// describeNextDrain returns what would become of a drain of an idle set, to be added to a sentence. It is empty if the policy would approve.
+func (r *Reporter) describeNextDrain(ctx context.Context, set *snapshot.Set) string {
+	state := set.Guard()
+	veto := workload.FactsOf(set.LiStatefulSet).Veto
+	switch {
+	case state.Eviction == guarding.Refused:
+		return ". A drain would not end, since Assent's operator does not answer"
+	case state.Eviction == guarding.Passes:
+		return ". A drain would not ask the policy"
+	case veto != nil:
+		return ". A drain would wait (" + veto.Code + "): " + veto.Message
+	}
+	if permanent := r.describePermanentHold(ctx, set); permanent != "" {
+		return permanent
+	}
+	if next := drainable.Current(set.LiStatefulSet); next != nil && next.Status == metav1.ConditionFalse {
+		return ". A drain would wait: " + next.Text()
+	}
+	return describeForecast(set)
+}
+
+// describeForecast returns why mode Enforce would hold a drain of an observed set, to be added to a sentence, or "".
+func describeForecast(set *snapshot.Set) string {
+	forecast := drainable.Forecast(set.LiStatefulSet)
+	switch {
+	case forecast == nil, forecast.Status != metav1.ConditionFalse, set.Guard().OperatorDown:
+		return ""
+	case forecast.Denied():
+		return ". Under mode Enforce, a drain would be denied: " + forecast.Text()
+	}
+	return ". Under mode Enforce, a drain would wait: " + forecast.Text()
+}
