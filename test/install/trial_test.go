@@ -115,12 +115,12 @@ func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 	m.cache.redisCache(redisPort)
 	m.unreachable.kubectl("create secret generic db --from-literal=redis-password=any")
 
-	prometheus := strings.Replace(workload("StatefulSet", "db", "podManagementPolicy: Parallel"), "image: v1", "image: prometheus", 1)
-	m.underPDB.apply(prometheus)
+	m.underPDB.apply(m.underPDB.prometheusSet())
 	m.underPDB.servesPrometheus("db-2")
 	m.underPDB.kubectl("create pdb tight --selector=app=db --min-available=3")
 	for i := range 5 {
-		u, manifest := newTenant(), prometheus
+		u := newTenant()
+		manifest := u.prometheusSet()
 		if i == 0 {
 			manifest = strings.Replace(manifest, "{name: db}", "{name: db, labels: {cluster: db, app.kubernetes.io/managed-by: prometheus-operator}}", 1)
 		}
@@ -196,6 +196,11 @@ func (u *tenant) redisCache(port int) {
 		u.serves("redis-server", args...)
 	}
 	u.kubectl("create secret generic db", "--from-literal=redis-password="+podPassword)
+}
+
+func (u *tenant) prometheusSet() string {
+	set := workload("StatefulSet", "db", "podManagementPolicy: Parallel", u.movableVolumes())
+	return strings.Replace(set, "image: v1", "image: prometheus, volumeMounts: [{name: data, mountPath: /prometheus}]", 1)
 }
 
 // servesPrometheus answers at the addresses of db's pods. The pod that is behind still replays its log.

@@ -122,7 +122,14 @@ func (v *viewer) startSets() {
 			s := viewedSet{wayToGuard: way, observed: mode == "Observe"}
 			s.name += "-" + strings.ToLower(mode)
 			v.sets = append(v.sets, s)
-			v.prints("apply -f -", s.name, strings.NewReplacer("NAME", s.name, "MODE", mode, "TENANT", v.ns).Replace(way.manifests))
+			apply := func(mode string) {
+				v.prints("apply -f -", s.name, strings.NewReplacer("NAME", s.name, "MODE", mode, "TENANT", v.ns).Replace(way.manifests))
+			}
+			if s.isOwn { // the Policy would not approve the first pod either
+				apply("Observe")
+				v.awaits("pod " + s.name + "-0 v1 ready")
+			}
+			apply(mode)
 		}
 	}
 	for _, s := range v.sets {

@@ -52,6 +52,7 @@ type Evaluator struct {
 	reservations []decision.Reservation
 	observed     observedHistory
 	flight       flightTracker
+	seen         seenPods
 	view         *decision.View
 	backlogCache decision.BacklogCache
 	// cached has the defers of the previous request, and previous is what they depended on.

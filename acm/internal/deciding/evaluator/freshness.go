@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"assent.dev/assent/acm/internal/model/contract"
@@ -40,11 +39,7 @@ func (t *flightTracker) detectChange(s *decision.State, flight *decision.Flight,
 	for pod, step := range flight.Steps() {
 		seen["flight/"+pod] = step.Operation + "/" + string(step.Stage)
 	}
-	pods := make([]podState, len(s.Pods))
-	for i, p := range s.Pods {
-		pods[i] = podState{p.Name, p.UID, p.Ready}
-	}
-	slices.SortFunc(pods, func(a, b podState) int { return strings.Compare(a.name, b.name) })
+	pods := statesOf(s.Pods)
 	// A step may have begun and ended while the operator used another replica. An update in place leaves no other trace.
 	for _, o := range s.Operations {
 		if o.Progress.Done > 0 {

@@ -58,7 +58,13 @@ func (ev *Evaluator) Preview(ctx context.Context, q Query) (decision.Answer, *de
 		if fault == nil && q.Own {
 			ev.configureCollectors(policy.Manifest())
 		}
-		return ev.copyForPreview()
+		previewer := ev.copyForPreview()
+		if len(q.Seen) > 0 {
+			if changedAt := ev.noteSeenPods(q.Seen); changedAt.After(previewer.flight.changedAt) {
+				previewer.flight.changedAt = changedAt
+			}
+		}
+		return previewer
 	}()
 	if q.Background {
 		previewer.Log = noLog{}
@@ -91,9 +97,6 @@ func (ev *Evaluator) decidePreview(ctx context.Context, q Query, policy contract
 		policy = bound
 	}
 	if len(q.Seen) > 0 {
-		if hasChangedSince(s, q.Seen) {
-			ev.flight.changedAt = now // the operator's next request reports the change, which has the members asked again
-		}
 		s.Pods = q.Seen
 	}
 	if fault != nil {
@@ -109,21 +112,6 @@ func (ev *Evaluator) decidePreview(ctx context.Context, q Query, policy contract
 		ev.Facts.Refresh()
 	}
 	return decision.Answer{Decisions: decisions}, nil
-}
-
-// hasChangedSince reports whether a pod is new, or has changed its readiness, since the operator's last request.
-func hasChangedSince(last *decision.State, seen []decision.PodVersion) bool {
-	known := make(map[string]decision.PodVersion, len(last.Pods))
-	for _, p := range last.Pods {
-		known[p.Name] = p
-	}
-	return slices.ContainsFunc(seen, func(p decision.PodVersion) bool {
-		before, isKnown := known[p.Name]
-		if !isKnown {
-			return last.OmittedPods == 0
-		}
-		return before.UID != p.UID || before.Ready != p.Ready
-	})
 }
 
 // needsNewFacts reports whether a preview is worth a costly listing, which the next preview then uses.
