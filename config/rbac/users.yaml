@@ -5,6 +5,7 @@ kind: ClusterRole
 metadata:
   name: assent-edit
   labels:
+    assent.dev/stays: "true" # teams keep their rights to the Policies and sets that stay
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -17,6 +18,7 @@ kind: ClusterRole
 metadata:
   name: assent-view
   labels:
+    assent.dev/stays: "true" # teams keep their rights to the Policies and sets that stay
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"

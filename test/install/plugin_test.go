@@ -244,6 +244,10 @@ func previewsGuardedSet(u *onCall) {
 	u.says("kubectl assent preview drain zone="+u.ns, waits, `1 +db-\d +disruption +approve +stays down until its node is back\n +- +db-\d +disruption +defer`)
 	u.does("kubectl assent restart db --pod db-1 --dry-run", done, "nothing is changed")
 	u.does("kubectl assent restart db --pod db-7", failed, "has no pod")
+
+	u.kubectl("annotate statefulset db assent.dev/paused=Rollout") // kubectl apply keeps an annotation that no file has had
+	u.manifest(workload("StatefulSet", "db", claims, "updateStrategy: {type: RollingUpdate}"), "image: v1", "image: v2")
+	u.says(previewUpdate, needsPerson, "db-2 .*defer +set.paused")
 	u.requireReplaced(before)
 	require.Equal(u, "1", u.kubectl("get statefulset db -o jsonpath={.metadata.generation}"))
 }

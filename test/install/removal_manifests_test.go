@@ -35,7 +35,7 @@ func TestWhatStaysAfterAnUninstall(t *testing.T) {
 		require.ElementsMatch(t, staying, listed)
 		for _, o := range objects {
 			if o.GetLabels()[staysLabel] != "" {
-				require.Regexp(t, "^(Namespace|CustomResourceDefinition|ValidatingAdmissionPolicy(Binding)?)$", o.GetKind())
+				require.Regexp(t, "^(Namespace|ClusterRole|CustomResourceDefinition|ValidatingAdmissionPolicy(Binding)?)$", o.GetKind())
 			}
 		}
 	})

@@ -144,6 +144,9 @@ func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 	for _, u := range slices.Concat([]*tenant{m.healthy, m.lagging, m.unreachable, m.underPDB, m.podsOnly, m.barePods, m.refused}, m.monitors) {
 		u.awaitsReadyPods(3)
 	}
+	for _, u := range m.monitors {
+		u.backdatesPods()
+	}
 	m.singles.awaitsReadyPods(5)
 	m.cache.awaitsReadyPods(2)
 
@@ -196,6 +199,13 @@ func (u *tenant) redisCache(port int) {
 		u.serves("redis-server", args...)
 	}
 	u.kubectl("create secret generic db", "--from-literal=redis-password="+podPassword)
+}
+
+// backdatesPods makes the pods look Ready for long. The policy for Prometheus holds a drain for a minute after a start.
+func (u *tenant) backdatesPods() {
+	for pod := range u.pods() {
+		u.kubectl("patch pod "+pod+" --subresource=status", `--patch={"status": {"conditions": [{"type": "Ready", "lastTransitionTime": "2020-01-01T00:00:00Z"}]}}`)
+	}
 }
 
 func (u *tenant) prometheusSet() string {
@@ -300,7 +310,7 @@ func (m *mixedCluster) starts() {
 	a.does("kubectl assent guard --all --observe --wait=0 -n "+m.healthy.ns, done, "db is in the trial already")
 	m.awaitsForecasts()
 	a.Logf("the report is complete %.0f s after the trial's start", time.Since(begun).Seconds())
-	a.does(reportTrial, done, m.cache.ns+`/db +denied +seen +0 `, m.cache.ns+"/db: db-0: guard.not_on_disk", `would wait, and 1 would be denied\.`)
+	a.does(reportTrial, done, m.cache.ns+`/db +denied +seen +0 `, m.cache.ns+"/db: db-0: redis_replication.not_on_disk", `would wait, and 1 would be denied\.`)
 	require.NotContains(a, m.healthy.kubectl("get statefulset db -o yaml"), "assent.dev")
 
 	a.does("kubectl assent status -A", done, m.cache.ns+`/db .* no, if enforced +under mode Enforce, a drain would be denied`, m.healthy.ns+`/db .* yes, if enforced`)
@@ -404,7 +414,7 @@ func (m *mixedCluster) enforces() {
 func (m *mixedCluster) enforcesCache(said string) {
 	u := m.cache
 	m.admin.does("kubectl assent guard db --wait=90s -n "+u.ns, done, "Warning: under mode Enforce, drains of db are denied")
-	u.awaitsAnswer("db-0", "guard.not_on_disk")
+	u.awaitsAnswer("db-0", "redis_replication.not_on_disk")
 	printed := strings.Split(said, "---\n")
 	require.Len(u, printed, 3)
 	u.apply(printed[1])

@@ -19,11 +19,11 @@ import (
 const backgroundLimit = 5 * time.Second
 
 // PreviewDrain previews the drain of one pod of an idle set.
-func (p Policies) PreviewDrain(ctx context.Context, q drainable.Condition, set *v1alpha1.LiStatefulSet, pod string) drainable.Preview {
+func (p Policies) PreviewDrain(ctx context.Context, condition drainable.Condition, set *v1alpha1.LiStatefulSet, pod string) drainable.Preview {
 	ctx, cancel := context.WithTimeout(ctx, backgroundLimit)
 	defer cancel()
 	request := p.previewRequest(set, v1alpha1.Disrupt, pod)
-	request.Enforced = q == drainable.IfEnforced
+	request.Enforced = condition == drainable.IfEnforced
 	response, err := p.sendPreview(transport.AsBackground(ctx), set, request)
 	isOfObserve := func(d *acmv1.Decision) bool { return observeWarning(d) != nil }
 	if request.GetEnforced() && slices.ContainsFunc(response.GetDecisions(), isOfObserve) {

@@ -71,7 +71,8 @@ func bytesOfIdleMinute(t *testing.T) int64 {
 		// The operator checks the members' visibility, and keeps the facts of a set in a trial with a preview of no pod.
 		check := listing.ForCheck(ask.Patiently(t.Context(), wait.Limit), l.listings)
 		collect.Once(check, collectors.Kinds(""), clk, application, l.policy.Manifest(), facts.Changes{Pods: database.pods})
-		l.evaluator.Preview(t.Context(), evaluator.Query{Application: application, Type: decision.Disruption, Pods: []string{"-"}, Own: true})
+		_, fault := l.evaluator.Preview(t.Context(), evaluator.Query{Application: application, Type: decision.Disruption, Pods: []string{"-"}, Own: true})
+		require.Nil(t, fault)
 		clk.Step(checkEvery)
 		awaitRest()
 	}

@@ -34,7 +34,7 @@ func (m *mock) serveReplies(replies map[string][]byte, listingPath string, listi
 		if replies[r.URL.Path] == nil {
 			w.WriteHeader(http.StatusNotFound)
 		}
-		_, _ = w.Write(replies[r.URL.Path])
+		_, _ = w.Write(replies[r.URL.Path]) //nolint:errcheck // the collector reports a cut reply
 	}
 }
 

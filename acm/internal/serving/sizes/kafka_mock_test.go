@@ -21,7 +21,8 @@ func startKafka(t *testing.T, brokers, partitions int) *mock {
 	}
 	cluster := kafkamock.New(kafkamock.Options{Hosts: hosts, Partitions: partitions})
 	for i := range brokers {
-		go cluster.Serve(m.listen(t, i, "assent.dev/kafka-port"), i)
+		listener := m.listen(t, i, "assent.dev/kafka-port")
+		go cluster.Serve(listener, i)
 	}
 	return m
 }

@@ -42,11 +42,11 @@ const (
 type Controller struct {
 	// Condition says which of the two conditions it writes.
 	Condition plan.Condition
-	Client   client.Client
-	Clock    clock.PassiveClock
+	Client    client.Client
+	Clock     clock.PassiveClock
 	// Policies is true if the cache can watch Policies.
 	Policies bool
-	Preview  func(ctx context.Context, q plan.Condition, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
+	Preview  func(ctx context.Context, condition plan.Condition, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
 	// suspicions has a plan.Suspicion for each set that this process has reconciled. Losing it only delays a write.
 	suspicions sync.Map
 }
@@ -110,6 +110,10 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		in := c.readApplication(ctx, reads, set, application)
 		if reads.Err != nil {
 			return reconcile.Result{}, reads.Err
+		}
+		if c.Condition.AwaitsPods(application, len(in.Pods), in.Now) {
+			c.suspicions.Store(req, plan.Suspicion{})
+			return reconcile.Result{RequeueAfter: delay}, nil
 		}
 		found = c.previewDrains(ctx, set, in, suspicion)
 	}

@@ -62,7 +62,7 @@ func Of(set *v1alpha1.LiStatefulSet, node *corev1.Node) string {
 // ReturnsOneByOne reports whether Kubernetes recreates the set's pods in order, each once those before it are Ready (processReplica).
 // A zone that stopped at once would then stay down for as many starts as it has pods.
 func ReturnsOneByOne(set *v1alpha1.LiStatefulSet) bool {
-	return set.StandsIn() && set.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement
+	return set.StandsIn() && set.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement //nolint:forbidigo // workload imports this package
 }
 
 // Application gathers the settings and the zones of one application. The zero value has no sets.

@@ -48,6 +48,20 @@ func TestIfEnforced(t *testing.T) {
 		}
 		require.ElementsMatch(t, pods, IfEnforced.Sample(idleSet(), pods, Suspicion{}, noon))
 	})
+	t.Run("a new trial says nothing before it knows all pods", func(t *testing.T) {
+		set := idleSet()
+		set.CreationTimestamp.Time = noon
+		set.Spec.Replicas = new(int32(2))
+		application := []v1alpha1.LiStatefulSet{*set}
+		require.True(t, IfEnforced.AwaitsPods(application, 0, noon))
+		require.True(t, IfEnforced.AwaitsPods(application, 1, noon))
+		require.False(t, IfEnforced.AwaitsPods(application, 2, noon))
+		require.False(t, IfEnforced.AwaitsPods(application, 1, noon.Add(labelingTime)), "that pod may never come")
+
+		first := IfEnforced.Make(set, Approved(), Suspicion{}, noon)
+		require.Nil(t, first.Conditions)
+		require.NotNil(t, IfEnforced.Make(set, Approved(), first.Suspicion, noon.Add(confirmForecastFor)).Conditions)
+	})
 	t.Run("only an observed set is asked", func(t *testing.T) {
 		require.True(t, IfEnforced.AppliesTo(guarding.State{Mode: guarding.Observed}))
 		require.False(t, IfEnforced.AppliesTo(guarding.State{Mode: guarding.Enforced}))

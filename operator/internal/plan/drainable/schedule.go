@@ -26,6 +26,10 @@ const (
 	confirmFor = 10 * time.Second
 	// confirmCollectingFor applies instead while the ACM says that facts are on their way. A large database takes long to list its shards.
 	confirmCollectingFor = 90 * time.Second
+	// confirmForecastFor is how long the first approval of a trial must last. guard acts on it, and the ACM may not have all pods yet.
+	confirmForecastFor = 4 * time.Second
+	// labelingTime is how long the operator may need to label the pods of a new trial, in a large cluster.
+	labelingTime = 5 * time.Minute
 	// minRetry and maxRetry bound the delay between checks meanwhile. The ACM keeps collecting for longer than maxRetry.
 	minRetry = time.Second
 	maxRetry = 4 * time.Second
@@ -63,6 +67,19 @@ func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 	}
 	justReady := now.Sub(ready.LastTransitionTime.Time) < ownersPause
 	return !facts.Guard.Holds(v1alpha1.HeldRollouts) && justReady && AsItIs.storedFinding(set) != nil
+}
+
+// AwaitsPods reports whether a new trial has not labeled all pods of the application yet. A forecast would then miss those pods.
+// A pod that Kubernetes cannot create keeps it waiting only for labelingTime.
+func (c Condition) AwaitsPods(application []v1alpha1.LiStatefulSet, labeledPods int, now time.Time) bool {
+	wanted := 0
+	isNew := false
+	for i := range application {
+		set := &application[i]
+		wanted += int(listatefulset.Replicas(set))
+		isNew = isNew || (c.storedFinding(set) == nil && now.Sub(set.CreationTimestamp.Time) < labelingTime)
+	}
+	return c == IfEnforced && isNew && labeledPods < wanted
 }
 
 // checkPeriod numbers the periods of checkEvery, and returns the time until the next one. Each application has its own offset, which
@@ -143,7 +160,7 @@ type Plan struct {
 	Again     time.Duration
 }
 
-// Make compares a finding with the set's condition. It plans True at once, and any other value once it has lasted.
+// Make compares a finding with the set's condition. It plans True at once, and any other value once it has lasted, as it does a first forecast.
 func (c Condition) Make(set *v1alpha1.LiStatefulSet, found Finding, suspicion Suspicion, now time.Time) Plan {
 	written := c.storedFinding(set)
 	if written != nil && written.sameAs(found) {
@@ -155,7 +172,9 @@ func (c Condition) Make(set *v1alpha1.LiStatefulSet, found Finding, suspicion Su
 	suspicion.Pod = found.Pod
 	age := now.Sub(suspicion.Since)
 	isCollecting := found.Code == acmrequest.CodeFactsBehind && age < confirmCollectingFor
-	if found.Status != metav1.ConditionTrue && (age < confirmFor || isCollecting) {
+	isFreshHold := found.Status != metav1.ConditionTrue && (age < confirmFor || isCollecting)
+	isFreshForecast := c == IfEnforced && written == nil && age < confirmForecastFor
+	if isFreshHold || isFreshForecast {
 		return Plan{Suspicion: suspicion, Again: min(max(age, minRetry), maxRetry)}
 	}
 	conditions := slices.Clone(set.Status.Conditions)

@@ -54,6 +54,10 @@ func (s Simulator) Apply(ctx context.Context, set *snapshot.Set, manifest *unstr
 	for _, field := range [][]string{{"status"}, {"metadata", "resourceVersion"}, {"metadata", "managedFields"}} { // of an exported object
 		unstructured.RemoveNestedField(manifest.Object, field...)
 	}
+	if len(manifest.GetAnnotations()) == 0 {
+		// kubectl always sends annotations, since it adds its own. Without the key, the patch would remove those of others too.
+		manifest.SetAnnotations(map[string]string{})
+	}
 	wanted, errWanted := json.Marshal(manifest)
 	current, errCurrent := json.Marshal(live)
 	if err := errors.Join(errWanted, errCurrent); err != nil {

@@ -29,12 +29,20 @@ func (r *Reporter) noteOperatorDown(sets ...*snapshot.Set) {
 	switch {
 	case len(sets) == 0 || !sets[0].Guard().OperatorDown:
 	case slices.ContainsFunc(sets, func(s *snapshot.Set) bool { return s.Guard().Eviction == guarding.Refused }):
-		r.NoteMissing(outdated + ". Until it runs, updates, scale-ins and drains do not go on")
+		r.NoteMissing(outdated+". Until it runs, updates, scale-ins and drains do not go on%s", ofHeldSets(sets))
 	case slices.ContainsFunc(sets, func(s *snapshot.Set) bool { return s.Guard().Holds(v1alpha1.HeldRollouts) }):
 		r.NoteMissing(outdated + ". Until it runs, updates and scale-ins do not go on")
 	default:
 		r.NoteMissing(outdated)
 	}
+}
+
+// ofHeldSets returns the words that leave out the sets which Kubernetes alone handles, or "" if there are none.
+func ofHeldSets(sets []*snapshot.Set) string {
+	if slices.ContainsFunc(sets, func(s *snapshot.Set) bool { return s.Guard().Unheld }) {
+		return ", except for the sets that are not held"
+	}
+	return ""
 }
 
 // isBeingEmptied reports whether the node is cordoned, or tainted by an autoscaler or for maintenance.

@@ -90,6 +90,7 @@ func (r *Reporter) PreviewDrain(ctx context.Context, target string) (*Preview, e
 		return nil, err
 	}
 	preview.Others = unguardedOnNodes(nodes, scanned)
+	addForecasts(preview.Others, sets)
 	if err := r.previewDisks(ctx, preview, sets, nodes); err != nil {
 		return nil, err
 	}
@@ -273,6 +274,9 @@ func (r *Reporter) PreviewEdits(ctx context.Context, edits []Edit) (*Preview, er
 		a.NotHeld = e.stepsNotHeld()
 		if revision := e.Edited.Spec.Revision; revision != "" {
 			a.Notes = append(a.Notes, "spec.revision keeps the set at "+revision+", so an edit of spec.template has no effect")
+		}
+		if e.Edited.Spec.AtOnce != e.Set.Spec.AtOnce { // the ACM counts by the operator's last request
+			a.Notes = append(a.Notes, "the edit changes atOnce, and these turns may follow the old value; apply that change first, and preview again")
 		}
 		if e.Edited.Spec.Policy != e.Set.Spec.Policy { // a request with another policy would change what the ACM collects for the running set
 			a.Notes = append(a.Notes, "these are the verdicts of policy "+e.Set.Spec.Policy+"; after the edit, "+e.Edited.Spec.Policy+" decides")

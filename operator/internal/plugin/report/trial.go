@@ -127,6 +127,9 @@ func (r *Reporter) Trial(ctx context.Context) (*Trial, error) {
 	}
 	operatorDown := len(sets) > 0 && sets[0].Guard().OperatorDown
 	trial := trialOf(sets, policies.Items, operatorDown)
+	if slices.ContainsFunc(sets, (*snapshot.Set).IsSuspended) {
+		trial.noteSuspension()
+	}
 	trial.Lacks = append(trial.Lacks, r.Lacks...)
 	return trial, nil
 }
@@ -164,6 +167,18 @@ func trialOf(sets []*snapshot.Set, policies guard.Policies, operatorDown bool) *
 		return cmp.Or(byDrain, cmp.Compare(b.Steps.Held, a.Steps.Held), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
 	})
 	return trial
+}
+
+// noteSuspension withdraws what the report says about the present, since the operator neither asks nor previews during a suspension.
+func (t *Trial) noteSuspension() {
+	for i := range t.Applications {
+		a := &t.Applications[i]
+		a.Members = MembersUnknown
+		a.WhyNotSeen = "Assent is suspended"
+		a.NextDrain = DrainUnknown
+		a.Forecast = nil
+	}
+	t.Lacks = append(t.Lacks, "the current state: Assent is suspended. Until a cluster admin resumes it, no step is counted")
 }
 
 // addPolicy adds the applications that the sets of one Policy form.

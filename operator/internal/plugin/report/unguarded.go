@@ -7,7 +7,9 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plugin/scan"
+	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // UnguardedApplication is an application with PVCs whose pods a drain would evict without asking a policy.
@@ -20,6 +22,23 @@ type UnguardedApplication struct {
 	Guard   string     `json:"guard,omitempty"`
 	Note    string     `json:"note,omitempty"`
 	Command string     `json:"command,omitempty"`
+}
+
+// addForecasts notes why mode Enforce would hold the drain of an observed application. Nobody is advised to enforce a denial.
+func addForecasts(others []UnguardedApplication, sets []*snapshot.Set) {
+	for i := range others {
+		a := &others[i]
+		for _, set := range sets {
+			forecast := describeForecast(set)
+			if set.Namespace != a.Namespace || set.ApplicationName() != a.Name || forecast == "" {
+				continue
+			}
+			a.Note = strings.TrimPrefix(a.Note+forecast, ". ")
+			if drainable.Forecast(set.LiStatefulSet).Denied() {
+				a.Command = ""
+			}
+		}
+	}
 }
 
 // scanAllNamespaces scans all namespaces that the user may read.

@@ -35,15 +35,20 @@ func recipeFor(name string) string {
 
 // podlessGroups end the API groups of custom resources that charts often bring, and for which nobody creates a database's pods.
 var podlessGroups = []string{
-	"k8s.io", v1alpha1.GroupVersion.Group, "cert-manager.io", "cilium.io", "external-secrets.io", "istio.io", "keda.sh", "linkerd.io", "openshift.io", "traefik.io",
+	"k8s.io", v1alpha1.GroupVersion.Group, "cert-manager.io", "cilium.io", "cncf.io",
+	"external-secrets.io", "istio.io", "keda.sh", "linkerd.io", "openshift.io", "traefik.io",
 }
 
 // podlessKinds are such kinds of prometheus-operator, whose other kinds have pods.
 var podlessKinds = []string{"AlertmanagerConfig", "PodMonitor", "Probe", "PrometheusRule", "ScrapeConfig", "ServiceMonitor"}
 
+// podlessEndings are those of kinds that describe something inside a database, such as KafkaTopic.
+var podlessEndings = []string{"Backup", "Binding", "Exchange", "Permission", "Queue", "Restore", "Role", "Topic", "User"}
+
 // mayHavePods reports whether a kind is a custom resource for which an operator may create pods.
 func mayHavePods(kind schema.GroupVersionKind) bool {
 	isBuiltIn := !strings.Contains(kind.Group, ".")
 	isPodless := slices.ContainsFunc(podlessGroups, func(group string) bool { return strings.HasSuffix("."+kind.Group, "."+group) })
-	return !isBuiltIn && !isPodless && !slices.Contains(podlessKinds, kind.Kind)
+	isInside := slices.ContainsFunc(podlessEndings, func(ending string) bool { return strings.HasSuffix(kind.Kind, ending) })
+	return !isBuiltIn && !isPodless && !isInside && !slices.Contains(podlessKinds, kind.Kind)
 }

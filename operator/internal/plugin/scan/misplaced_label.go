@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/agnivade/levenshtein"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/guard"
 )
 
 // maxTypos is by how many letters a name may differ from the one that is meant.
@@ -21,12 +23,35 @@ func (a *advisor) noteMisplacedLabel(m *member) {
 	}
 	text := describeMisplacedLabel(m)
 	if policy := m.Labels[v1alpha1.LabelPolicy]; policy != "" {
-		text = a.describeMisspelledPolicy(m, policy)
+		text = cmp.Or(a.describeMisspelledPolicy(m, policy), a.describeOtherSystemsPolicy(m, policy))
+		a.noteIgnoredOptions(m)
 	}
 	if text != "" {
 		a.addToDo(ToDo{Text: text})
 		a.access.HasMisplacedLabel = true
 	}
+}
+
+// noteIgnoredOptions adds a to-do for each option of a labeled set that has no effect.
+func (a *advisor) noteIgnoredOptions(m *member) {
+	for _, problem := range guard.ReadOptions(m.StatefulSet, &v1alpha1.LiStatefulSetSpec{}) {
+		a.addToDo(ToDo{Text: m.Name + ": " + problem})
+	}
+	if key := guard.Option("atOnce"); m.Labels[key] != "" {
+		a.addToDo(ToDo{Text: fmt.Sprintf("%s has the label %s, which has no effect; write it as an annotation", m.Name, key)})
+	}
+}
+
+// describeOtherSystemsPolicy returns a text if the label names another shipped policy than the one that fits the pods. Otherwise it returns "".
+func (a *advisor) describeOtherSystemsPolicy(m *member, policy string) string {
+	fitting := m.system
+	if m.sentinels != nil {
+		fitting = m.sentinels.system
+	}
+	if fitting == nil || fitting.Policy == policy || a.systems.Named(policy) == nil || a.policyNamed(policy) != nil || policy == podsOnly {
+		return ""
+	}
+	return fmt.Sprintf("%s names policy %s, but its pods look like those of policy %s; if they are, write that into the label", m.Name, policy, fitting.Policy)
 }
 
 func describeMisplacedLabel(m *member) string {

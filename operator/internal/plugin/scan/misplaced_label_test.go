@@ -25,6 +25,18 @@ func TestAMisplacedLabelIsNamed(t *testing.T) {
 	}
 }
 
+func TestWhatALabeledSetGetsWrongIsNamed(t *testing.T) {
+	const labeled = "labels: {assent.dev/policy: etcd}"
+	for want, s := range map[string]*appsv1.StatefulSet{
+		"look like those of policy redis_replication": set("db", "image: redis", "labels: {assent.dev/policy: redis}"),
+		"annotation assent.dev/at-once is ignored":    set("db", "image: etcd", labeled, "annotations: {assent.dev/at-once: Zone}"),
+		"annotation assent.dev/atOnce is ignored":     set("db", "image: etcd", labeled, "annotations: {assent.dev/atOnce: two zones}"),
+		"write it as an annotation":                   set("db", "image: etcd", "labels: {assent.dev/policy: etcd, assent.dev/atOnce: Zone}"),
+	} {
+		require.Contains(t, fmt.Sprint(scanned(t, Request{}, s)[0].ToDo), want)
+	}
+}
+
 func TestALabelInBothPlacesIsRight(t *testing.T) {
 	s := set("db", "image: etcd", "labels: {assent.dev/policy: etcd}", "annotations: {assent.dev/paused: All}")
 	s.Spec.Template.Labels["assent.dev/policy"] = "etcd"

@@ -90,6 +90,9 @@ func policyOf(s *report.Set) string {
 	if len(s.Holds) == 0 {
 		return s.Policy
 	}
+	if s.Unheld {
+		return s.Policy + " (for " + snapshot.JoinSteps(s.Holds) + ")"
+	}
 	return s.Policy + " (holds only " + snapshot.JoinSteps(s.Holds) + ")"
 }
 
