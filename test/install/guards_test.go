@@ -214,7 +214,7 @@ func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
 			`confirm it with the annotation assent.dev/confirm-replicas: "8@1", which is valid for this edit only`},
 		"most pods by kubectl scale": {dryScale(admin, "limited", 8),
 			"spec.replicas: from 10 to 8 removes more than 10% of the pods (spec.scaleIn.maxPercent) in one edit; " +
-				"confirm it first: kubectl annotate --overwrite lss limited assent.dev/confirm-replicas=8@1"},
+				"confirm it first: kubectl annotate --overwrite lss limited -n default assent.dev/confirm-replicas=8@1"},
 		"an override of somebody who may only edit": {dryEdit(editor, "guarded",
 			annotated(v1alpha1.AnnotationBreakGlass, override, v1alpha1.AnnotationBreakGlassBy, "person-with-edit")),
 			`metadata.annotations[assent.dev/break-glass]: user "person-with-edit" has no verb override on listatefulsets.assent.dev in namespace default; ` +

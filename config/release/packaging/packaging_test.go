@@ -17,7 +17,7 @@ import (
 // built is what the real kubectl builds from config/all, with the release's version and images put in as text.
 func (s *shell) built() []*object {
 	objects := s.objects(`kubectl kustomize config/all | sed -E 's|(app.kubernetes.io/version): dev$|\1: 1.2.3|
-		s|image: assent/(.*):dev$|image: registry.example.com/assent/\1:1.2.3|'`)
+		s|image: assent/(.*):dev@sha256:0+$|image: registry.example.com/assent/\1:1.2.3|'`)
 	for _, o := range objects {
 		if strings.HasPrefix(o.GetKind(), "ValidatingAdmissionPolicy") {
 			o.SetNamespace("") // kubectl's kustomize gives these kinds a namespace, which the API server ignores.

@@ -120,6 +120,7 @@ func withAllScaleIns(steps []Step, set *v1alpha1.LiStatefulSet, blocks []v1alpha
 // Drain returns the steps that follow when the nodes are cordoned and their pods are evicted.
 func Drain(in operation.Input, nodes map[string]bool) []Step {
 	in.Indexes = withoutReservations(in.Indexes)
+	in.StatefulPods = withoutLapsedEvictions(in.StatefulPods)
 	blocks := map[string]*v1alpha1.PodIndex{}
 	for i := range in.Indexes {
 		blocks[in.Indexes[i].Name] = &in.Indexes[i]
@@ -134,6 +135,18 @@ func Drain(in operation.Input, nodes map[string]bool) []Step {
 		}
 	}
 	return stepsOf(in, func(op *v1alpha1.Operation) bool { return nodes[op.Spec.Target.Node] })
+}
+
+// withoutLapsedEvictions returns the pods without the records of evictions that nobody has retried. A drain would replace those.
+func withoutLapsedEvictions(pods []v1alpha1.StatefulPod) []v1alpha1.StatefulPod {
+	pods = slices.Clone(pods)
+	for i := range pods {
+		if p := &pods[i]; maintenance.Lapsed(p) {
+			p.Annotations = maps.Clone(p.Annotations)
+			delete(p.Annotations, v1alpha1.AnnotationEvictionWish)
+		}
+	}
+	return pods
 }
 
 // withoutReservations returns copies of the blocks without reservations and maintenance requests, so that each due step is planned again.

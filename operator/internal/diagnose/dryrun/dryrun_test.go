@@ -43,6 +43,18 @@ func upgraded() (in operation.Input, older, present string) {
 	return in, older, present
 }
 
+func TestALapsedEvictionDoesNotHoldADrain(t *testing.T) {
+	in, _, _ := upgraded()
+	pod := &in.StatefulPods[0]
+	pod.Status.Node = "n1"
+	want := Drain(in, map[string]bool{"n1": true})
+	require.Len(t, want, 1)
+
+	pod.Annotations = map[string]string{v1alpha1.AnnotationEvictionWish: `{"node": "n1", "lapsed": true}`}
+	require.Equal(t, want, Drain(in, map[string]bool{"n1": true}))
+	require.NotEmpty(t, pod.Annotations, "the caller's objects stay as they are")
+}
+
 func TestEditTellsWhatAnUpdateBrings(t *testing.T) {
 	in, older, present := upgraded()
 	updates := func(t *testing.T, image string, guards *v1alpha1.Guards) []v1alpha1.InspectionUpdate {
