@@ -337,7 +337,7 @@ func brokenRule(u *tenant, acm string) {
 	require.Contains(u, operator.log.String(), "the StatefulSet controller is "+statefulSetController+"; add it to statefulSetControllers")
 	u.awaits("0 sets") // the label went while the operator was away
 
-	u.ships("extends: default, connection: {secretRef: {name: login}}")
+	u.apply(fmt.Sprintf(ordersFrom, "extends: default, connection: {secretRef: {name: login}}"))
 	u.prints("auth can-i get secret/login"+asACM, "yes\n")
 	require.NoError(u, install.Delete(u.Context(), u.cp.Config(), filepath.Join(configDir, "guards")))
 	u.prints("auth can-i get secret/login"+asACM, "no\n") // the grants go with the installation, although the Policy stays
