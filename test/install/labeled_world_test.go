@@ -97,7 +97,7 @@ func newTenant(t *testing.T, cp *controlplane.ControlPlane, c client.Client) *te
 	for i := range 4 {
 		name := fmt.Sprintf("%s-%d", u.ns, i)
 		require.NoError(t, c.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{
-			Name: name, Labels: map[string]string{corev1.LabelHostname: name, "tenant": u.ns},
+			Name: name, Labels: map[string]string{corev1.LabelHostname: name, corev1.LabelOSStable: "linux", "tenant": u.ns},
 			Annotations: map[string]string{controlplane.FakeNodeAnnotation: controlplane.FakeNodeValue},
 		}}))
 	}
