@@ -58,7 +58,8 @@ func followsZonesPage(u *tenant) {
 	// The pods of a drained node stay down, since their volumes are on it.
 	u.drains(u.ns + "-0")()
 	u.awaits("set db 6 ")
-	u.kubectl("cordon " + u.ns + "-1") // on an open node, a single eviction would lapse at once
-	require.ErrorContains(u, u.evict("db-1"), "waiting")
+	for range 2 { // on an open node, only a retry keeps the request open
+		require.ErrorContains(u, u.evict("db-1"), "waiting")
+	}
 	u.awaits("disruption db-1 Waiting.* cap.full")
 }
