@@ -28,6 +28,8 @@ func writeCerts(dir string) error {
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "assent-test-ca"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(7 * 24 * time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
+		// The server's certificate then names its issuer's key, which Python requires from 3.13 on (ssl.VERIFY_X509_STRICT).
+		SubjectKeyId: []byte("assent-test-ca"),
 	}
 	rootDER, err := x509.CreateCertificate(rand.Reader, root, root, &authority.PublicKey, authority)
 	if err != nil {
