@@ -84,17 +84,23 @@ func (u *tenant) redisWithPassword(port int, portName string) {
 
 // redisServers starts a primary and two replicas, and gives the user editor the role edit.
 func (u *tenant) redisServers(port int) {
-	for i := range 3 {
+	u.replicatedRedis(3, port, "--appendonly", "yes")
+	u.kubectl("create rolebinding editor --clusterrole=edit --user=editor")
+}
+
+// replicatedRedis starts that many servers, of which the first is the primary, and creates the Secret with their password.
+func (u *tenant) replicatedRedis(servers, port int, persistence ...string) {
+	for i := range servers {
 		ip := fmt.Sprint(u.memberNet(), i)
 		args := []string{"--bind", ip, "--bind-source-addr", ip, "--port", fmt.Sprint(port), "--requirepass", podPassword, "--masterauth", podPassword,
-			"--appendonly", "yes", "--repl-diskless-sync-delay", "0"}
+			"--repl-diskless-sync-delay", "0"}
+		args = append(args, persistence...)
 		if i > 0 {
 			args = append(args, "--replicaof", u.memberNet()+"0", fmt.Sprint(port))
 		}
 		u.serves("redis-server", args...)
 	}
 	u.kubectl("create secret generic db", "--from-literal=redis-password="+podPassword)
-	u.kubectl("create rolebinding editor --clusterrole=edit --user=editor")
 }
 
 // movableVolumes creates three volumes that any node can mount, and returns the claim template for them.

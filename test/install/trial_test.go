@@ -113,7 +113,7 @@ func newMixedCluster(newTenant func() *tenant) *mixedCluster {
 	wait.NoError(m.lagging.T, "the replica to listen", func() error { return m.lagging.redisCLI(2, redisPort, "config set masterauth wrong") })
 	require.NoError(m.lagging, m.lagging.redisCLI(2, redisPort, "client kill type master"))
 	m.cache.apply(strings.NewReplacer("image: v1", "image: redis", "replicas: 3", "replicas: 2").Replace(redisSet("db", redisPort, "redis")))
-	m.cache.redisCache(redisPort)
+	m.cache.replicatedRedis(2, redisPort, "--save", "")
 	m.unreachable.kubectl("create secret generic db --from-literal=redis-password=any")
 
 	m.underPDB.apply(m.underPDB.prometheusSet())
@@ -183,20 +183,6 @@ func (u *tenant) redisCLI(index, port int, command string) error {
 		return fmt.Errorf("%s: %w", out, err)
 	}
 	return nil
-}
-
-// redisCache starts a primary and a replica without persistence.
-func (u *tenant) redisCache(port int) {
-	for i := range 2 {
-		ip := fmt.Sprint(u.memberNet(), i)
-		args := []string{"--bind", ip, "--bind-source-addr", ip, "--port", fmt.Sprint(port), "--requirepass", podPassword, "--masterauth", podPassword,
-			"--save", "", "--repl-diskless-sync-delay", "0"}
-		if i > 0 {
-			args = append(args, "--replicaof", u.memberNet()+"0", fmt.Sprint(port))
-		}
-		u.serves("redis-server", args...)
-	}
-	u.kubectl("create secret generic db", "--from-literal=redis-password="+podPassword)
 }
 
 func (u *tenant) prometheusSet() string {

@@ -3,11 +3,11 @@
 package scenario
 
 func (h *here) postgresql() [][2]string {
-	programs := h.postgresPrograms()
+	binaries := h.postgresPrograms()
 	return [][2]string{
-		{entryPoint, notAsRoot(" ", image(h.root, "postgres"), programs)},
+		{entryPoint, notAsRoot(" ", image(h.root, "postgres"), binaries)},
 		// The machine may have none of these, or those of an older release.
-		{"pg_basebackup", programs + "/pg_basebackup"},
-		{"pg_isready", programs + "/pg_isready"},
+		{"pg_basebackup", binaries + "/pg_basebackup"},
+		{"pg_isready", binaries + "/pg_isready"},
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"assent.dev/assent/acm/internal/model/facts"
 )
 
-// seenPods is what flightTracker is for requests, but for the previews of mode Observe, under which the operator sends no requests.
+// seenPods is what flightTracker is for requests, but for the previews of mode Observe. Their steps may come before any request.
 type seenPods struct {
 	pods      []podState
 	changedAt time.Time
@@ -38,14 +38,9 @@ func (ev *Evaluator) noteSeenPods(seen []decision.PodVersion) time.Time {
 	return ev.seen.changedAt
 }
 
-// lastPodChange returns the latest time at which a pod may have come or changed its readiness. Kubernetes rounds such times down to the
-// second.
+// lastPodChange returns the latest time at which a pod may have changed. Kubernetes rounds such times down to the second.
 func lastPodChange(snapshot *facts.Snapshot, now time.Time) time.Time {
-	latest := 0.0
-	for _, p := range snapshot.Pods().All() {
-		latest = max(latest, p.Since)
-	}
-	changedAt := time.Unix(int64(latest)+1, 0)
+	changedAt := time.Unix(int64(snapshot.LastChange())+1, 0)
 	if changedAt.After(now) {
 		return now
 	}

@@ -18,7 +18,11 @@ const maxTypos = 2
 
 // noteMisplacedLabel adds a to-do if a StatefulSet has no policy, although somebody has evidently tried to give it one.
 func (a *advisor) noteMisplacedLabel(m *member) {
-	if m.isPodGroup() || a.policySelecting(m) != nil {
+	if m.isPodGroup() {
+		return
+	}
+	if a.policySelecting(m) != nil {
+		a.noteIgnoredOptions(m)
 		return
 	}
 	text := describeMisplacedLabel(m)
@@ -32,7 +36,7 @@ func (a *advisor) noteMisplacedLabel(m *member) {
 	}
 }
 
-// noteIgnoredOptions adds a to-do for each option of a labeled set that has no effect.
+// noteIgnoredOptions adds a to-do for each option of a guarded set that has no effect.
 func (a *advisor) noteIgnoredOptions(m *member) {
 	for _, problem := range guard.ReadOptions(m.StatefulSet, &v1alpha1.LiStatefulSetSpec{}) {
 		a.addToDo(ToDo{Text: m.Name + ": " + problem})

@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// RedisPart says which of Redis' two programs a pod's containers run.
+// RedisPart says which of Redis' two binaries a pod's containers run.
 type RedisPart string
 
 // The parts. The empty one is for a pod that has both, or neither.
