@@ -74,13 +74,22 @@ lag_of(name) := object.get(data.facts.members[name], "lag", "unknown")
 
 # METADATA
 # title: How soon a member's node goes
-# description: 2 if it is going now, 1 if it is still to be drained or unknown, and 0 if it stays.
-urgency_of(name) := 2 if {
-	is_going(data.facts.nodes[data.facts.pods[name].node])
+# description: >
+#   3 if it is going now, and 0 if it stays. Otherwise it is still to be drained, or unknown. That is 2 in the leader's own zone, which
+#   an upgrade finishes first, and 1 elsewhere.
+urgency_of(name) := 3 if {
+	is_going(node_of(name))
 } else := 0 if {
-	node := data.facts.nodes[data.facts.pods[name].node]
+	node := node_of(name)
 	not node.drain_pending == true
+} else := 2 if {
+	node_of(name).zone == node_of(input.operation.pod).zone
 } else := 1
+
+# METADATA
+# title: A pod's node
+# description: Undefined if the pod is on no node, or its node is unknown.
+node_of(name) := data.facts.nodes[data.facts.pods[name].node]
 
 # METADATA
 # title: The node is going now

@@ -36,6 +36,21 @@ test_a_node_that_is_going_comes_after_a_pending_one if {
 	}
 }
 
+# An upgrade finishes a zone before it begins the next, so a successor there would hand over before any member's node is done.
+test_a_pending_node_of_another_zone_comes_first if {
+	in_a := object.union(pending, {"zone": "a"})
+	in_b := object.union(pending, {"zone": "b"})
+	leaving := object.union(stays, {"zone": "a", "schedulable": false})
+	choice({"nodes": {"node-db-0": leaving, "node-db-1": in_a, "node-db-2": in_b}}) == ["db-2", ["db-2"]]
+	choice({"nodes": {"node-db-0": leaving, "node-db-1": in_b, "node-db-2": {"zone": "a"}}}) == ["db-2", ["db-2"]]
+	choice({"nodes": {"node-db-0": leaving, "node-db-1": in_a, "node-db-2": {"zone": "b", "schedulable": false}}}) == ["db-1", ["db-1"]]
+}
+
+test_zones_make_no_difference_without_an_upgrade if {
+	in_a := object.union(stays, {"zone": "a", "drain_pending": false})
+	choice({"nodes": {"node-db-0": in_a, "node-db-1": in_a, "node-db-2": {"zone": "b"}}}) == ["db-1"]
+}
+
 test_an_unknown_node_is_not_done if choice({"pods": {"db-2": {"node": "other"}}}) == ["db-1"]
 
 test_a_member_that_is_less_safe_is_never_named if {
