@@ -3483,7 +3483,9 @@ func (x *PreviewResponse) GetEpoch() int64 {
 }
 
 type ListApplicationsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// With a name, only the applications of this namespace and name are listed, in any cluster. An earlier ACM lists all.
+	Application   *Application `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3516,6 +3518,13 @@ func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListApplicationsRequest.ProtoReflect.Descriptor instead.
 func (*ListApplicationsRequest) Descriptor() ([]byte, []int) {
 	return file_acm_v1_acm_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *ListApplicationsRequest) GetApplication() *Application {
+	if x != nil {
+		return x.Application
+	}
+	return nil
 }
 
 type ListApplicationsResponse struct {
@@ -4879,8 +4888,9 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
 	"\x0fPreviewResponse\x12.\n" +
 	"\tdecisions\x18\x01 \x03(\v2\x10.acm.v1.DecisionR\tdecisions\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\"\x19\n" +
-	"\x17ListApplicationsRequest\"Y\n" +
+	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\"P\n" +
+	"\x17ListApplicationsRequest\x125\n" +
+	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\"Y\n" +
 	"\x18ListApplicationsResponse\x12=\n" +
 	"\fapplications\x18\x01 \x03(\v2\x19.acm.v1.ApplicationStatusR\fapplications\"\xaa\x02\n" +
 	"\x11ApplicationStatus\x125\n" +
@@ -5245,54 +5255,55 @@ var file_acm_v1_acm_proto_depIdxs = []int32{
 	58,  // 69: acm.v1.PreviewUpdate.images_from:type_name -> acm.v1.PreviewUpdate.ImagesFromEntry
 	59,  // 70: acm.v1.PreviewUpdate.images_to:type_name -> acm.v1.PreviewUpdate.ImagesToEntry
 	29,  // 71: acm.v1.PreviewResponse.decisions:type_name -> acm.v1.Decision
-	39,  // 72: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
-	9,   // 73: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
-	61,  // 74: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
-	9,   // 75: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
-	39,  // 76: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
-	45,  // 77: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
-	62,  // 78: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
-	46,  // 79: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
-	42,  // 80: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
-	43,  // 81: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
-	61,  // 82: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
-	44,  // 83: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
-	61,  // 84: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
-	61,  // 85: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
-	5,   // 86: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
-	61,  // 87: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
-	9,   // 88: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
-	61,  // 89: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
-	9,   // 90: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
-	29,  // 91: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
-	9,   // 92: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
-	61,  // 93: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
-	29,  // 94: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
-	51,  // 95: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
-	52,  // 96: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
-	60,  // 97: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
-	15,  // 98: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
-	16,  // 99: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
-	63,  // 100: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
-	27,  // 101: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
-	32,  // 102: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
-	34,  // 103: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
-	37,  // 104: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
-	40,  // 105: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
-	47,  // 106: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
-	49,  // 107: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
-	28,  // 108: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
-	33,  // 109: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
-	36,  // 110: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
-	38,  // 111: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
-	41,  // 112: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
-	48,  // 113: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
-	50,  // 114: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
-	108, // [108:115] is the sub-list for method output_type
-	101, // [101:108] is the sub-list for method input_type
-	101, // [101:101] is the sub-list for extension type_name
-	100, // [100:101] is the sub-list for extension extendee
-	0,   // [0:100] is the sub-list for field type_name
+	9,   // 72: acm.v1.ListApplicationsRequest.application:type_name -> acm.v1.Application
+	39,  // 73: acm.v1.ListApplicationsResponse.applications:type_name -> acm.v1.ApplicationStatus
+	9,   // 74: acm.v1.ApplicationStatus.application:type_name -> acm.v1.Application
+	61,  // 75: acm.v1.ApplicationStatus.last_evaluate:type_name -> google.protobuf.Timestamp
+	9,   // 76: acm.v1.GetApplicationRequest.application:type_name -> acm.v1.Application
+	39,  // 77: acm.v1.GetApplicationResponse.status:type_name -> acm.v1.ApplicationStatus
+	45,  // 78: acm.v1.GetApplicationResponse.collectors:type_name -> acm.v1.CollectorStatus
+	62,  // 79: acm.v1.GetApplicationResponse.facts:type_name -> google.protobuf.Struct
+	46,  // 80: acm.v1.GetApplicationResponse.reservations:type_name -> acm.v1.Reservation
+	42,  // 81: acm.v1.GetApplicationResponse.changes:type_name -> acm.v1.FactChange
+	43,  // 82: acm.v1.GetApplicationResponse.candidate:type_name -> acm.v1.Candidate
+	61,  // 83: acm.v1.FactChange.time:type_name -> google.protobuf.Timestamp
+	44,  // 84: acm.v1.Candidate.disagreements:type_name -> acm.v1.Disagreement
+	61,  // 85: acm.v1.Disagreement.time:type_name -> google.protobuf.Timestamp
+	61,  // 86: acm.v1.CollectorStatus.as_of:type_name -> google.protobuf.Timestamp
+	5,   // 87: acm.v1.Reservation.stage:type_name -> acm.v1.Stage
+	61,  // 88: acm.v1.Reservation.expires_at:type_name -> google.protobuf.Timestamp
+	9,   // 89: acm.v1.WatchDecisionsRequest.application:type_name -> acm.v1.Application
+	61,  // 90: acm.v1.WatchDecisionsResponse.time:type_name -> google.protobuf.Timestamp
+	9,   // 91: acm.v1.WatchDecisionsResponse.application:type_name -> acm.v1.Application
+	29,  // 92: acm.v1.WatchDecisionsResponse.decision:type_name -> acm.v1.Decision
+	9,   // 93: acm.v1.ExplainRequest.application:type_name -> acm.v1.Application
+	61,  // 94: acm.v1.ExplainResponse.time:type_name -> google.protobuf.Timestamp
+	29,  // 95: acm.v1.ExplainResponse.decision:type_name -> acm.v1.Decision
+	51,  // 96: acm.v1.ExplainResponse.reasons:type_name -> acm.v1.ExplainedReason
+	52,  // 97: acm.v1.ExplainedReason.read:type_name -> acm.v1.FactRead
+	60,  // 98: acm.v1.FactRead.age:type_name -> google.protobuf.Duration
+	15,  // 99: acm.v1.Instance.NeedsEntry.value:type_name -> acm.v1.NeedStatus
+	16,  // 100: acm.v1.EvaluateRequest.ImagesEntry.value:type_name -> acm.v1.Images
+	63,  // 101: acm.v1.code:extendee -> google.protobuf.EnumValueOptions
+	27,  // 102: acm.v1.ClusterManagerService.Evaluate:input_type -> acm.v1.EvaluateRequest
+	32,  // 103: acm.v1.ClusterManagerService.Watch:input_type -> acm.v1.WatchRequest
+	34,  // 104: acm.v1.ClusterManagerService.Preview:input_type -> acm.v1.PreviewRequest
+	37,  // 105: acm.v1.InspectService.ListApplications:input_type -> acm.v1.ListApplicationsRequest
+	40,  // 106: acm.v1.InspectService.GetApplication:input_type -> acm.v1.GetApplicationRequest
+	47,  // 107: acm.v1.InspectService.WatchDecisions:input_type -> acm.v1.WatchDecisionsRequest
+	49,  // 108: acm.v1.InspectService.Explain:input_type -> acm.v1.ExplainRequest
+	28,  // 109: acm.v1.ClusterManagerService.Evaluate:output_type -> acm.v1.EvaluateResponse
+	33,  // 110: acm.v1.ClusterManagerService.Watch:output_type -> acm.v1.WatchResponse
+	36,  // 111: acm.v1.ClusterManagerService.Preview:output_type -> acm.v1.PreviewResponse
+	38,  // 112: acm.v1.InspectService.ListApplications:output_type -> acm.v1.ListApplicationsResponse
+	41,  // 113: acm.v1.InspectService.GetApplication:output_type -> acm.v1.GetApplicationResponse
+	48,  // 114: acm.v1.InspectService.WatchDecisions:output_type -> acm.v1.WatchDecisionsResponse
+	50,  // 115: acm.v1.InspectService.Explain:output_type -> acm.v1.ExplainResponse
+	109, // [109:116] is the sub-list for method output_type
+	102, // [102:109] is the sub-list for method input_type
+	102, // [102:102] is the sub-list for extension type_name
+	101, // [101:102] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_acm_v1_acm_proto_init() }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -107,14 +108,35 @@ func (s *Server) addWatcher(ref decision.ApplicationRef, isOperator, reportsForP
 func (s *Server) hubOf(k applicationKey) *hub {
 	if s.hubs[k] == nil {
 		s.hubs[k] = &hub{}
+		s.hubsInCluster[k.cluster]++
 	}
 	return s.hubs[k]
+}
+
+// keysOfHubs returns the keys of the hubs that wanted covers. Each preview asks for one name, so that must not visit all hubs.
+// The caller holds s.mu.
+func (s *Server) keysOfHubs(wanted applicationKey) (keys []applicationKey) {
+	if wanted.name == "" {
+		return slices.Collect(maps.Keys(s.hubs))
+	}
+	for cluster := range s.hubsInCluster {
+		k := applicationKey{cluster: cluster, namespace: wanted.namespace, name: wanted.name}
+		if s.hubs[k] != nil {
+			keys = append(keys, k)
+		}
+	}
+	return keys
 }
 
 // dropUnusedHub deletes a hub that has neither an application nor watchers. The caller holds s.mu, so no watcher is added or removed
 // meanwhile.
 func (s *Server) dropUnusedHub(k applicationKey) {
-	if s.applications[k] == nil && len(s.hubs[k].watchers) == 0 {
-		delete(s.hubs, k)
+	if s.applications[k] != nil || len(s.hubs[k].watchers) > 0 {
+		return
+	}
+	delete(s.hubs, k)
+	s.hubsInCluster[k.cluster]--
+	if s.hubsInCluster[k.cluster] == 0 {
+		delete(s.hubsInCluster, k.cluster)
 	}
 }

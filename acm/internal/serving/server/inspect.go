@@ -20,13 +20,13 @@ import (
 // maxInspectedShards is up to how many shards GetApplication sends. More would not fit into a message, and a part would pass for all.
 const maxInspectedShards = 10_000
 
-// ListApplications returns the applications of all replicas that the client may ask about, sorted by namespace, name and cluster.
-func (s *Server) ListApplications(ctx context.Context, _ *acmv1.ListApplicationsRequest) (*acmv1.ListApplicationsResponse, error) {
+// ListApplications returns the requested applications of all replicas that the client may ask about, sorted by namespace, name and cluster.
+func (s *Server) ListApplications(ctx context.Context, r *acmv1.ListApplicationsRequest) (*acmv1.ListApplicationsResponse, error) {
 	if err := s.admitPeer(ctx); err != nil {
 		return nil, err
 	}
 	out := &acmv1.ListApplicationsResponse{}
-	for _, at := range s.locateApplications(ctx, anyApplication) {
+	for _, at := range s.locateApplications(ctx, keyOf(applicationOf(r.GetApplication()))) {
 		out.Applications = append(out.Applications, at.status)
 	}
 	slices.SortFunc(out.Applications, func(x, y *acmv1.ApplicationStatus) int {
@@ -62,11 +62,13 @@ func (s *Server) GetApplication(ctx context.Context, r *acmv1.GetApplicationRequ
 	if err := s.checkAccess(clientNames(ctx), k.cluster, k.namespace, false); err != nil {
 		return nil, err
 	}
-	at, known := s.locateApplications(ctx, k.hasSameName)[k]
+	at, known := s.locateApplications(ctx, k)[k]
 	if at.peer != nil {
 		return acmv1.NewInspectServiceClient(at.peer).GetApplication(peers.Forward(ctx), r)
 	}
-	a := s.applicationsSnapshot()[k]
+	s.mu.Lock()
+	a := s.applications[k]
+	s.mu.Unlock()
 	if a == nil && known {
 		a = s.startWatchedApplication(ctx, applicationOf(at.status.GetApplication()))
 	}

@@ -83,7 +83,7 @@ func (s *Server) Preview(ctx context.Context, r *acmv1.PreviewRequest) (*acmv1.P
 // the last request is used.
 func (s *Server) locateWithFreshState(ctx context.Context, ref decision.ApplicationRef) map[applicationKey]location {
 	k := keyOf(ref)
-	all := s.locateApplications(ctx, k.hasSameName)
+	all := s.locateApplications(ctx, k)
 	last := all[k].status.GetLastEvaluate().AsTime()
 	ownPolicy := ref.Policy == "" || ref.Policy == all[k].status.GetApplication().GetPolicy()
 	if !ownPolicy || peers.Forwarded(ctx) {
@@ -100,7 +100,7 @@ func (s *Server) locateWithFreshState(ctx context.Context, ref decision.Applicat
 		limit = min(limit, deadline.Sub(s.o.Clock.Now())/2)
 	}
 	_ = wait.PollUntilContextTimeout(ctx, statePoll, limit, false, func(context.Context) (bool, error) { //nolint:errcheck // the last request counts
-		all = s.locateApplications(ctx, k.hasSameName)
+		all = s.locateApplications(ctx, k)
 		return all[k].status.GetLastEvaluate().AsTime().After(last), nil
 	})
 	return all

@@ -17,26 +17,25 @@ type location struct {
 	status *acmv1.ApplicationStatus
 }
 
-func anyApplication(applicationKey) bool { return true }
-
-// hasSameName reports whether the other application has this one's namespace and name, in any cluster.
-func (k applicationKey) hasSameName(other applicationKey) bool {
-	return other.namespace == k.namespace && other.name == k.name
+// covers reports whether the other application has this key's namespace and name, in any cluster. A key without a name covers all.
+func (k applicationKey) covers(other applicationKey) bool {
+	return k.name == "" || (other.namespace == k.namespace && other.name == k.name)
 }
 
-// locateApplications returns the wanted applications of all replicas that the caller may read. If several replicas know an application, the
-// one with the operator's newest request wins: only that replica knows the steps in flight. An application that an operator only
-// watches is included, because that replica knows its policy.
+// locateApplications returns the applications of all replicas that the key covers, and that the caller may read. If several replicas know
+// an application, the one with the operator's newest request wins: only that replica knows the steps in flight. An application that an
+// operator only watches is included, because that replica knows its policy.
 //
 // The operator's hash cannot identify the replica. An operator switches to another replica after a timeout, may reach the replicas at
 // other addresses, or may not hash at all.
-func (s *Server) locateApplications(ctx context.Context, wanted func(applicationKey) bool) map[applicationKey]location {
+func (s *Server) locateApplications(ctx context.Context, wanted applicationKey) map[applicationKey]location {
 	found := map[applicationKey]location{}
 	for _, seen := range s.seenOf(wanted) {
 		found[keyOf(seen.Application)] = location{status: s.statusOf(seen.Application, seen.LastRequest)}
 	}
+	request := &acmv1.ListApplicationsRequest{Application: &acmv1.Application{Namespace: wanted.namespace, Name: wanted.name}}
 	lists := peers.Ask(ctx, s.o.Peers, func(ctx context.Context, peer *grpc.ClientConn) (*acmv1.ListApplicationsResponse, error) {
-		return acmv1.NewInspectServiceClient(peer).ListApplications(ctx, &acmv1.ListApplicationsRequest{})
+		return acmv1.NewInspectServiceClient(peer).ListApplications(ctx, request)
 	})
 	for peer, list := range lists {
 		for _, theirs := range list.GetApplications() {
@@ -47,10 +46,10 @@ func (s *Server) locateApplications(ctx context.Context, wanted func(application
 			}
 		}
 	}
-	// Peers answer by this replica's rights, which may be wider than the caller's.
+	// Peers answer by this replica's rights, which may be wider than the caller's. Those of an earlier release list all that they know.
 	names := clientNames(ctx)
 	maps.DeleteFunc(found, func(k applicationKey, _ location) bool {
-		return !wanted(k) || s.checkAccess(names, k.cluster, k.namespace, false) != nil
+		return !wanted.covers(k) || s.checkAccess(names, k.cluster, k.namespace, false) != nil
 	})
 	return found
 }

@@ -197,6 +197,25 @@ func TestAListCoversAllReplicasAndNamesOneThatIsAway(t *testing.T) {
 	require.Contains(t, warnings[0], "replica "+f.c.address+" is left out")
 }
 
+func TestListByName(t *testing.T) {
+	f := newFleet(t, clientsOfAFleet())
+	f.a.askAbout("default", "kafka")
+	f.b.askAbout("default", "etcd")
+	f.b.askAbout("shop", "etcd")
+	inProd := request(1)
+	inProd.Application.Cluster = "prod"
+	f.c.evaluate(inProd)
+
+	byName := &acmv1.ListApplicationsRequest{Application: &acmv1.Application{Namespace: "default", Name: "etcd"}}
+	list, err := f.a.inspect.ListApplications(t.Context(), byName)
+	require.NoError(t, err)
+	var keys []applicationKey
+	for _, a := range list.GetApplications() {
+		keys = append(keys, keyOf(applicationOf(a.GetApplication())))
+	}
+	require.Equal(t, []applicationKey{{"", "default", "etcd"}, {"prod", "default", "etcd"}}, keys)
+}
+
 func TestAStreamHasEachDecisionOfEveryReplicaOnceAndOutlivesAPeer(t *testing.T) {
 	f := newFleet(t, clientsOfAFleet())
 	stream, err := f.a.inspect.WatchDecisions(t.Context(), &acmv1.WatchDecisionsRequest{})

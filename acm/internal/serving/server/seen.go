@@ -20,25 +20,18 @@ type Seen struct {
 }
 
 // Seen lists this replica's applications in no particular order. It does not wait for a request that is being decided.
-func (s *Server) Seen() []Seen { return s.seenOf(anyApplication) }
+func (s *Server) Seen() []Seen { return s.seenOf(applicationKey{}) }
 
-// seenOf is Seen for the wanted applications.
-func (s *Server) seenOf(wanted func(applicationKey) bool) []Seen {
+// seenOf is Seen for the applications that the key covers.
+func (s *Server) seenOf(wanted applicationKey) []Seen {
 	var all []Seen
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for k, a := range s.applications {
-		if !wanted(k) {
-			continue
-		}
-		ref, lastRequest := a.refAndLastRequest()
-		all = append(all, Seen{Application: ref, LastRequest: lastRequest, State: a.state.Load(), Facts: a.facts.Snapshot()})
-	}
-	for k, h := range s.hubs {
-		if !wanted(k) {
-			continue
-		}
-		if policy, watched := h.operatorPolicy(); watched && s.applications[k] == nil {
+	for _, k := range s.keysOfHubs(wanted) {
+		if a := s.applications[k]; a != nil {
+			ref, lastRequest := a.refAndLastRequest()
+			all = append(all, Seen{Application: ref, LastRequest: lastRequest, State: a.state.Load(), Facts: a.facts.Snapshot()})
+		} else if policy, watched := s.hubs[k].operatorPolicy(); watched {
 			all = append(all, Seen{Application: decision.ApplicationRef{Cluster: k.cluster, Namespace: k.namespace, Name: k.name, Policy: policy}})
 		}
 	}

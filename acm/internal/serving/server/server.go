@@ -83,12 +83,14 @@ type Server struct {
 	mu           sync.Mutex
 	applications map[applicationKey]*application
 	hubs         map[applicationKey]*hub
+	// hubsInCluster counts the hubs by the cluster in their key.
+	hubsInCluster map[string]int
 }
 
 // New creates a server. Stop ends it.
 func New(o Options) *Server {
 	o = withDefaults(o)
-	s := &Server{o: o, subscribers: &subscribers{}, applications: map[applicationKey]*application{}, hubs: map[applicationKey]*hub{}}
+	s := &Server{o: o, subscribers: &subscribers{}, applications: map[applicationKey]*application{}, hubs: map[applicationKey]*hub{}, hubsInCluster: map[string]int{}}
 	s.metrics = newMetrics(s)
 	s.recent = decisioncache.New(o.Mask, decisioncache.MaxBytes)
 	s.log = decisionlog.Tee{s.recent, o.Decisions, s.subscribers, s.metrics}
