@@ -25,7 +25,8 @@ func addPolicies(mgr ctrl.Manager, o *options, r access, acms acm.Connections) e
 		Account: types.NamespacedName{Namespace: o.leaderNamespace, Name: o.acmAccount},
 	}
 	members := &policy.Members{
-		Client: mgr.GetClient(), Targets: r.targets, Clock: clock.RealClock{}, Events: mgr.GetEventRecorder(leaseName), Rights: r.rights, See: ask.See,
+		Client: mgr.GetClient(), Cached: r.view, Targets: r.targets, Clock: clock.RealClock{},
+		Events: mgr.GetEventRecorder(leaseName), Rights: r.rights, See: ask.See,
 	}
 	return errors.Join(status.SetupWithManager(mgr), members.SetupWithManager(mgr), grants.SetupWithManager(mgr))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -79,6 +80,42 @@ func TestAChangedPodIsReadWithItsBlockAtMost(t *testing.T) {
 		}
 		require.Equal(t, most, view.objects, link)
 	}
+}
+
+// listedBy reconciles one controller on new caches, and returns how many objects it has listed there.
+func (s *scale) listedBy(controller string, key types.NamespacedName) int {
+	s.look()
+	view := &listed{Reader: s.cached}
+	links, err := New(Options{
+		Cached: view, Live: s.Client, Writer: s.Client, Clock: s.clock, Session: "counting", Term: 1, Asker: &scripted{epoch: 1}, Nodes: true,
+		RunAction: func(context.Context, types.NamespacedName, *v1alpha1.ActionRecord) string { return "" },
+	})
+	require.NoError(s, err)
+	for _, l := range links {
+		s.links[l.Name] = l
+	}
+	s.step(controller, key)
+	return view.objects
+}
+
+func TestTurnsReadOnlyApplicationsOnDrainedNodes(t *testing.T) {
+	const pods = 20
+	s := newScale(t, pods)
+	markNode := func(name string) {
+		mark := map[string]string{v1alpha1.AnnotationMaintenance: "temporary"}
+		require.NoError(t, s.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: mark}}))
+	}
+
+	markNode("without-pods")
+	require.Equal(t, 1, s.listedBy("turn", types.NamespacedName{Name: "nodes"}), "only the Node")
+
+	markNode("n1")
+	require.Greater(t, s.listedBy("turn", types.NamespacedName{Name: "nodes"}), 2*pods, "the Pods and StatefulPods too")
+}
+
+func TestActionsReadNoSetWithoutANeed(t *testing.T) {
+	s := newScale(t, 3)
+	require.Zero(t, s.listedBy("action", types.NamespacedName{Namespace: scaled.Namespace}))
 }
 
 func TestTheViewListsWhatTheAPIServerDoes(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/actionrecord"
 )
 
 // Watched returns the resources that the View indexes. Resources that the operator may lack the right to watch are cached beside them.
@@ -48,10 +49,17 @@ func (Group) ApplyToList(*client.ListOptions) {}
 // OfNoSet are the objects without a set's label.
 const OfNoSet Group = "set/"
 
+// WithMaintenance are the PodIndexes with a maintenance request.
+const WithMaintenance Group = "maintenance"
+
+// WithActions are the sets with a record of an action, and the Operations with a need.
+const WithActions Group = "actions"
+
 // OfApplication returns the Group of an application's objects. Its sets are among them, though they have no such label.
 func OfApplication(name string) Group { return Group("application/" + name) }
 
-// AboutNode returns the Group of the Operations that take pods off a node.
+// AboutNode returns the Group of the Pods and StatefulPods on a node, the StatefulPods whose rebuild names it, and the Operations that
+// take pods off it.
 func AboutNode(name string) Group { return Group("node/" + name) }
 
 func ofBlock(name string) Group { return Group("block/" + name) }
@@ -73,14 +81,8 @@ func groupsByLabels(label func(string) (string, bool)) []string {
 
 func groupsOf(o client.Object) []string {
 	names := groupsByLabels(labels.Set(o.GetLabels()).Lookup)
-	if set, ok := o.(*v1alpha1.LiStatefulSet); ok {
-		names = append(names, string(OfApplication(set.ApplicationName())))
-	}
-	if op, ok := o.(*v1alpha1.Operation); ok && op.Spec.Target.Node != "" {
-		names = append(names, string(AboutNode(op.Spec.Target.Node)))
-	}
-	if b, ok := o.(*policyv1.PodDisruptionBudget); ok {
-		names = append(names, string(groupOfPDB(b)))
+	for _, group := range groupsByContent(o) {
+		names = append(names, string(group))
 	}
 	if o.GetLabels()[v1alpha1.LabelSet] == "" {
 		names = append(names, string(OfNoSet))
@@ -91,7 +93,37 @@ func groupsOf(o client.Object) []string {
 	return names
 }
 
-// List uses the index where the options allow it.
+// groupsByContent returns the groups that follow from the object's spec and status.
+func groupsByContent(o client.Object) (groups []Group) {
+	addIf := func(isMember bool, group Group) {
+		if isMember {
+			groups = append(groups, group)
+		}
+	}
+	addNode := func(name string) { addIf(name != "", AboutNode(name)) }
+	switch o := o.(type) {
+	case *v1alpha1.LiStatefulSet:
+		groups = append(groups, OfApplication(o.ApplicationName()))
+		addIf(len(o.Status.Actions) > 0, WithActions)
+	case *v1alpha1.PodIndex:
+		addIf(len(o.Spec.Maintenance) > 0, WithMaintenance)
+	case *v1alpha1.Operation:
+		addNode(o.Spec.Target.Node)
+		addIf(actionrecord.HasNeeds(o), WithActions)
+	case *v1alpha1.StatefulPod:
+		addNode(o.Status.Node)
+		if o.Spec.Rebuild != nil {
+			addNode(o.Spec.Rebuild.Node)
+		}
+	case *corev1.Pod:
+		addNode(o.Spec.NodeName)
+	case *policyv1.PodDisruptionBudget:
+		groups = append(groups, groupOfPDB(o))
+	}
+	return groups
+}
+
+// List uses the index where the options allow it. A Group replaces a field selector, which is then only for other readers.
 func (v *View) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	o := (&client.ListOptions{}).ApplyOptions(options)
 	var names []string
@@ -108,7 +140,7 @@ func (v *View) List(ctx context.Context, list client.ObjectList, options ...clie
 			o.LabelSelector = nil // the group covers every term of the selector
 		}
 	}
-	if len(names) > 0 && o.FieldSelector == nil {
+	if len(names) > 0 {
 		client.MatchingFields{groupField: names[0]}.ApplyToList(o)
 	}
 	return v.Reader.List(ctx, list, o)

@@ -62,8 +62,7 @@ func New(deps kube.Deps, run Runner) *Controller { return &Controller{deps: deps
 // Reconcile makes the calls that are due in the request's namespace.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: req.Namespace}
-	all := plan.Inputs(kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items, kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items,
-		kube.List(ctx, reads, &v1alpha1.OperationList{}).Items)
+	all := readInputs(ctx, reads)
 	stored, _ := c.tried.LoadAndDelete(req.Namespace)
 	if len(all) == 0 || reads.Err != nil {
 		return reconcile.Result{}, reads.Err
@@ -92,6 +91,30 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 		wait = kube.Sooner(wait, w)
 	}
 	return reconcile.Result{RequeueAfter: wait}, nil
+}
+
+// readInputs reads the Policies of a namespace, and only those sets and Operations that an action concerns. A namespace may have a
+// thousand sets, and each change of an Operation causes a reconcile.
+func readInputs(ctx context.Context, reads *kube.Reads) []plan.Input {
+	policies := kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items
+	concerned := plan.Concerned(
+		policies,
+		kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}, kube.WithActions).Items,
+		kube.List(ctx, reads, &v1alpha1.OperationList{}, kube.WithActions).Items,
+	)
+	var sets []v1alpha1.LiStatefulSet
+	for _, name := range concerned.Sets {
+		var set v1alpha1.LiStatefulSet
+		if reads.Get(ctx, name, &set) {
+			sets = append(sets, set)
+		}
+	}
+	var operations []v1alpha1.Operation
+	for _, name := range concerned.Applications {
+		list := kube.List(ctx, reads, &v1alpha1.OperationList{}, client.MatchingLabels{v1alpha1.LabelApplication: name})
+		operations = append(operations, list.Items...)
+	}
+	return plan.Inputs(policies, sets, operations)
 }
 
 // triesOfExistingRecords returns the times of the last tries, without those of records that no longer exist.

@@ -3,7 +3,6 @@ package listatefulset
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +35,8 @@ const (
 	refusedRetry = time.Minute
 	// workers serve different sets: a reconcile with live reads mostly waits.
 	workers = 8
+	// fieldServiceName is the cache's index of the sets by the names of the Services that they need.
+	fieldServiceName = "serviceName"
 )
 
 // Controller reconciles LiStatefulSets.
@@ -138,6 +139,10 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 
 // SetupWithManager starts the watches.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
+	serviceNames := func(o client.Object) []string { return plan.ServiceNames(o.(*v1alpha1.LiStatefulSet)) }
+	if err := mgr.GetFieldIndexer().IndexField(context.Background(), &v1alpha1.LiStatefulSet{}, fieldServiceName, serviceNames); err != nil {
+		return fmt.Errorf("indexing the sets by their Services: %w", err)
+	}
 	gathered := kube.CoalesceBy(c.gatherFor, c.Requests)
 	return builder.ControllerManagedBy(mgr).Named("listatefulset").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
@@ -176,8 +181,8 @@ func (c *Controller) requestsForSiblings(ctx context.Context, o client.Object) [
 func (c *Controller) requestsForServiceName(ctx context.Context, o client.Object) []reconcile.Request {
 	var requests []reconcile.Request
 	reads := &kube.Reads{From: c.deps.Cached, Namespace: o.GetNamespace()}
-	for _, s := range kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}).Items {
-		if s.Name != o.GetLabels()[v1alpha1.LabelSet] && slices.Contains(plan.ServiceNames(&s), o.GetName()) {
+	for _, s := range kube.List(ctx, reads, &v1alpha1.LiStatefulSetList{}, client.MatchingFields{fieldServiceName: o.GetName()}).Items {
+		if s.Name != o.GetLabels()[v1alpha1.LabelSet] {
 			requests = append(requests, c.Requests(&s)...)
 		}
 	}

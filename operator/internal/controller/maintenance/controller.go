@@ -2,7 +2,6 @@ package maintenance
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -47,8 +46,8 @@ type Options struct {
 type Controller struct {
 	deps kube.Deps
 	Options
-	// indexed is true once the caches have field indexes by node.
-	indexed bool
+	// selectsByField is true under a manager. A simulated API server has no field selectors.
+	selectsByField bool
 }
 
 // New creates the controller. Every field of deps is needed but Session and Approvals.
@@ -149,9 +148,7 @@ func blockOf(s *v1alpha1.StatefulPod) reconcile.Request {
 
 // SetupWithManager starts the watches.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
-	if err := c.addFieldIndexes(mgr.GetFieldIndexer()); err != nil {
-		return err
-	}
+	c.selectsByField = true
 	gathered := kube.Coalesce(coalesceFor, c.Requests)
 	b := builder.ControllerManagedBy(mgr).Named("maintenance").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.PodIndex{}, gathered, builder.WithPredicates(fieldsChanged(indexFields))).
@@ -164,37 +161,4 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 		mgr.GetLogger().Info("this account may not read nodes: maintenance marks and lost nodes are ignored, and only evictions are handled")
 	}
 	return b.Complete(c)
-}
-
-// Fields by which the caches find objects.
-const (
-	fieldStatefulPodNode = "status.node"
-	fieldPodNode         = "spec.nodeName"
-	fieldRebuildNode     = "spec.rebuild.node"
-)
-
-func (c *Controller) addFieldIndexes(indexer client.FieldIndexer) error {
-	for _, f := range []struct {
-		object client.Object
-		field  string
-		value  client.IndexerFunc
-	}{
-		{&v1alpha1.StatefulPod{}, fieldStatefulPodNode, func(o client.Object) []string { return indexValues(o.(*v1alpha1.StatefulPod).Status.Node) }},
-		{&v1alpha1.StatefulPod{}, fieldRebuildNode, func(o client.Object) []string { return indexValues(draining.RebuildNode(o.(*v1alpha1.StatefulPod))) }},
-		{&corev1.Pod{}, fieldPodNode, func(o client.Object) []string { return indexValues(o.(*corev1.Pod).Spec.NodeName) }},
-	} {
-		if err := indexer.IndexField(context.Background(), f.object, f.field, f.value); err != nil {
-			return fmt.Errorf("indexing %T by %s: %w", f.object, f.field, err)
-		}
-	}
-	c.indexed = true
-	return nil
-}
-
-// indexValues returns the values of a field index for one string: none if it is empty.
-func indexValues(value string) []string {
-	if value == "" {
-		return nil
-	}
-	return []string{value}
 }

@@ -158,7 +158,7 @@ func (c *Controller) readNodeView(ctx context.Context, r client.Reader, n *corev
 	view := plan.NodeView{Node: n, Now: c.deps.Clock.Now()}
 	pods := &corev1.PodList{}
 	ops := &v1alpha1.OperationList{}
-	opts := append(c.matchingNode(fieldPodNode, n.Name), client.HasLabels{v1alpha1.LabelSet})
+	opts := append(c.matchingPodsOn(n.Name), client.HasLabels{v1alpha1.LabelSet})
 	if err := kube.ListIn(ctx, r, c.Namespaces, pods, opts...); err != nil {
 		return view, fmt.Errorf("listing the pods on node %s: %w", n.Name, err)
 	}
@@ -176,7 +176,7 @@ func (c *Controller) readNodeView(ctx context.Context, r client.Reader, n *corev
 	}
 	view.Operations = ops.Items
 	rebuilding := &v1alpha1.StatefulPodList{}
-	if err := c.deps.Cached.List(ctx, rebuilding, append(c.matchingNode(fieldRebuildNode, n.Name), kube.Shared)...); err != nil {
+	if err := c.deps.Cached.List(ctx, rebuilding, kube.AboutNode(n.Name), kube.Shared); err != nil {
 		return view, fmt.Errorf("listing the rebuilds from node %s: %w", n.Name, err)
 	}
 	view.Rebuilding = slices.DeleteFunc(rebuilding.Items, func(s v1alpha1.StatefulPod) bool { return draining.RebuildNode(&s) != n.Name })
@@ -200,16 +200,17 @@ func isManagedPod(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, 
 
 func (c *Controller) statefulPodsOn(ctx context.Context, node string) ([]v1alpha1.StatefulPod, error) {
 	list := &v1alpha1.StatefulPodList{}
-	if err := c.deps.Cached.List(ctx, list, append(c.matchingNode(fieldStatefulPodNode, node), kube.Shared)...); err != nil {
+	if err := c.deps.Cached.List(ctx, list, kube.AboutNode(node), kube.Shared); err != nil {
 		return nil, fmt.Errorf("listing the StatefulPods on node %s: %w", node, err)
 	}
 	return slices.DeleteFunc(list.Items, func(s v1alpha1.StatefulPod) bool { return s.Status.Node != node }), nil
 }
 
-// matchingNode returns the option that selects the objects of one node, if the cache has that index. Callers must filter the result too.
-func (c *Controller) matchingNode(field, node string) []client.ListOption {
-	if !c.indexed {
-		return nil
+// matchingPodsOn returns the options that select the Pods of one node, in the cache and in the API server. Callers must filter the result too.
+func (c *Controller) matchingPodsOn(node string) []client.ListOption {
+	options := []client.ListOption{kube.AboutNode(node)}
+	if c.selectsByField {
+		options = append(options, client.MatchingFields{"spec.nodeName": node})
 	}
-	return []client.ListOption{client.MatchingFields{field: node}}
+	return options
 }

@@ -36,6 +36,8 @@ const maxReconcilesPerNamespace = 4
 // Members writes into the status of an application's sets whether the ACM sees their members, and which Secrets it may read for that.
 type Members struct {
 	Client client.Client
+	// Cached finds the objects of one application without a search of its namespace.
+	Cached client.Reader
 	// Targets may be nil.
 	Targets *kube.Targets
 	Clock   clock.PassiveClock
@@ -58,7 +60,7 @@ func (c *Members) SetupWithManager(mgr ctrl.Manager) error {
 
 // applicationsOfPolicy returns the applications that name a Policy.
 func (c *Members) applicationsOfPolicy(p client.Object) (requests []reconcile.Request) {
-	reads := &kube.Reads{From: c.Client, Namespace: p.GetNamespace()}
+	reads := &kube.Reads{From: c.Cached, Namespace: p.GetNamespace()}
 	for _, s := range kube.List(context.Background(), reads, &v1alpha1.LiStatefulSetList{}).Items {
 		if s.Spec.Policy == p.GetName() {
 			requests = append(requests, kube.Request(s.Namespace, s.ApplicationName()))
@@ -73,7 +75,7 @@ func (c *Members) Reconcile(ctx context.Context, req reconcile.Request) (reconci
 		return reconcile.Result{RequeueAfter: wait.Jitter(retry, 4)}, nil // or all that wait would come back at once
 	}
 	defer c.inFlight.Release(req.Namespace, 1)
-	reads := &kube.Reads{From: c.Client, Namespace: req.Namespace}
+	reads := &kube.Reads{From: c.Cached, Namespace: req.Namespace}
 	var check plan.MemberCheck
 	if begun, known := c.next.LoadAndDelete(req); known {
 		check = begun.(plan.MemberCheck)
@@ -115,7 +117,7 @@ func (c *Members) writeSetStatus(ctx context.Context, check plan.MemberCheck, ke
 		return err
 	}
 	if !slices.Equal(check.Secrets, set.Status.Secrets) {
-		if err := c.Client.List(ctx, pods, client.InNamespace(key.Namespace), client.MatchingLabels{v1alpha1.LabelSet: key.Name}, kube.Shared); err != nil {
+		if err := c.Cached.List(ctx, pods, client.InNamespace(key.Namespace), client.MatchingLabels{v1alpha1.LabelSet: key.Name}, kube.Shared); err != nil {
 			return err
 		}
 	}

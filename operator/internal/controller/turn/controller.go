@@ -3,7 +3,6 @@ package turn
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -21,15 +20,15 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/draining"
-	"assent.dev/assent/operator/internal/model/nodestate"
 	plan "assent.dev/assent/operator/internal/plan/turn"
 )
 
 const (
 	fieldOwner = client.FieldOwner("assent-turn")
-	// Each reconcile reads the whole cluster. So changes are batched for gatherForPod for each pod, and for coalesceFor at least.
+	// Each reconcile reads every application on a node that is being emptied. So changes are batched for gatherForPod for each of
+	// their pods, and for coalesceFor at least.
 	coalesceFor  = 100 * time.Millisecond
-	gatherForPod = 100 * time.Microsecond
+	gatherForPod = 200 * time.Microsecond
 	// resyncEvery is when to reconcile again while the plan depends on the time, and conflictRetry when to do so after a write conflict.
 	resyncEvery   = 3 * time.Second
 	conflictRetry = 50 * time.Millisecond
@@ -43,7 +42,7 @@ type Controller struct {
 	drainers draining.Drainers
 	// applications are those that the last plan concerned.
 	applications atomic.Pointer[map[types.NamespacedName]bool]
-	// pods is the number of StatefulPods at the last reconcile.
+	// pods is the number of StatefulPods that the last reconcile read.
 	pods  atomic.Int64
 	tally tally
 }
@@ -87,26 +86,6 @@ func (c *Controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 	return reconcile.Result{RequeueAfter: resyncEvery}, nil
 }
 
-func (c *Controller) readInput(ctx context.Context) (plan.Input, error) {
-	nodes := &corev1.NodeList{}
-	sets := &v1alpha1.LiStatefulSetList{}
-	indexes := &v1alpha1.PodIndexList{}
-	operations := &v1alpha1.OperationList{}
-	statefulPods := &v1alpha1.StatefulPodList{}
-	pods := &corev1.PodList{}
-	var err error
-	for _, list := range []client.ObjectList{nodes, sets, indexes, operations, statefulPods, pods} {
-		err = errors.Join(err, c.deps.Cached.List(ctx, list, kube.Shared))
-	}
-	if err != nil {
-		return plan.Input{}, fmt.Errorf("reading the cache: %w", err)
-	}
-	return plan.Input{
-		Nodes: nodes.Items, Sets: sets.Items, Indexes: indexes.Items, Operations: operations.Items, StatefulPods: statefulPods.Items, Pods: pods.Items,
-		Drainers: c.drainers, Now: c.deps.Clock.Now(),
-	}, nil
-}
-
 // writeTurns stores each turn if its Node is still as it was read, and stops at the first that fails.
 func (c *Controller) writeTurns(ctx context.Context, writes []plan.Write) error {
 	for _, w := range writes {
@@ -132,7 +111,7 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	concerned := *c.applications.Load()
 	switch o := o.(type) {
 	case *corev1.Node:
-		if metav1.HasAnnotation(o.ObjectMeta, v1alpha1.AnnotationTurn) || nodestate.MarkOf(o) != nil {
+		if plan.HasMarkOrTurn(o) {
 			return clusterRequest
 		}
 	case *v1alpha1.PodIndex:
@@ -143,7 +122,7 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	default:
 		return nil
 	}
-	if concerned[types.NamespacedName{Namespace: o.GetNamespace(), Name: o.GetLabels()[v1alpha1.LabelApplication]}] {
+	if concerned[applicationOf(o)] {
 		return clusterRequest
 	}
 	return nil

@@ -18,7 +18,7 @@ func TestGatherFor(t *testing.T) {
 	c.pods.Store(100)
 	require.Equal(t, 100*time.Millisecond, c.gatherFor(inTurn, clusterRequest[0]))
 
-	c.pods.Store(10_000)
+	c.pods.Store(5_000)
 	require.Equal(t, time.Second, c.gatherFor(inTurn, clusterRequest[0]))
 	require.Equal(t, time.Second, c.gatherFor(&corev1.Pod{}, clusterRequest[0]))
 	require.Equal(t, 100*time.Millisecond, c.gatherFor(&corev1.Node{}, clusterRequest[0]), "a drain may begin")

@@ -241,7 +241,7 @@ func ownedBy[T any, P interface {
 	*T
 	metav1.Object
 }](all []T, set *v1alpha1.LiStatefulSet) []T {
-	var own []T
+	own := make([]T, 0, len(all))
 	for i := range all {
 		if metav1.IsControlledBy(P(&all[i]), set) {
 			own = append(own, all[i])

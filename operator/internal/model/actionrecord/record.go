@@ -2,6 +2,7 @@ package actionrecord
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,6 +20,11 @@ func KeyOf(r *v1alpha1.ActionRecord) Key { return Key{r.Pod, r.Need.Action, r.Ne
 func IsCurrent(r *v1alpha1.ActionRecord, needsSince map[string]metav1.Time) bool {
 	since, has := needsSince[r.Need.Action]
 	return has && r.UndoingSince == nil && since.Equal(&r.Since)
+}
+
+// HasNeeds reports whether a step of the Operation has a need, so that it may get a record.
+func HasNeeds(op *v1alpha1.Operation) bool {
+	return slices.ContainsFunc(op.Status.Instances, func(s v1alpha1.InstanceStatus) bool { return len(s.Needs) > 0 })
 }
 
 // CalledAt returns since when the action's calls succeed for all its subjects, or zero while one does not, or if the action has no record.

@@ -47,3 +47,21 @@ func TestAnOwnUndoOutlastsItsPod(t *testing.T) {
 	require.Len(t, f.own(""), 1)
 	require.Empty(t, f.Sets[0].Status.Actions)
 }
+
+func TestConcerned(t *testing.T) {
+	recordOf := func(name string) []v1alpha1.ActionRecord {
+		return []v1alpha1.ActionRecord{{Application: name, Set: name + "-data"}}
+	}
+	operationOf := func(name string, needs ...v1alpha1.Need) v1alpha1.Operation {
+		return v1alpha1.Operation{
+			Spec:   v1alpha1.OperationSpec{Application: name, Set: name + "-data"},
+			Status: v1alpha1.OperationStatus{Instances: []v1alpha1.InstanceStatus{{}, {Needs: needs}}},
+		}
+	}
+	policies := []v1alpha1.Policy{{}, {Status: v1alpha1.PolicyStatus{Actions: recordOf("ledger")}}}
+	sets := []v1alpha1.LiStatefulSet{{}, {Status: v1alpha1.LiStatefulSetStatus{Actions: recordOf("etcd")}}}
+	operations := []v1alpha1.Operation{operationOf("web"), operationOf("redis", v1alpha1.Need{Action: handoverNeed})}
+
+	want := Names{Sets: []string{"etcd-data", "ledger-data", "redis-data"}, Applications: []string{"etcd", "ledger", "redis"}}
+	require.Equal(t, want, Concerned(policies, sets, operations))
+}

@@ -39,7 +39,7 @@ type desired struct {
 func readDesired(in Input) desired {
 	s := desired{
 		blocks:       make(map[int32]*v1alpha1.PodIndex, len(in.Indexes)),
-		stored:       make(map[int32]v1alpha1.StagedIndex, v1alpha1.BlockSize*len(in.Indexes)),
+		stored:       make(map[int32]v1alpha1.StagedIndex, len(in.StatefulPods)),
 		statefulPods: spodstate.NewestByIndex(in.StatefulPods),
 		leavesNode:   map[int32]bool{},
 		restored:     restoredRestarts(in.Pods),

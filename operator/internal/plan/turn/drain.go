@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -123,6 +124,27 @@ func requestsOf(indexes []v1alpha1.PodIndex) map[indexKey]*v1alpha1.MaintenanceW
 type indexKey struct {
 	namespace, set string
 	index          int32
+}
+
+// ConcernedNodes names the nodes that may be being emptied. Make needs only the applications with a pod on one of them.
+func ConcernedNodes(nodes []corev1.Node, indexes []v1alpha1.PodIndex) map[string]bool {
+	names := map[string]bool{}
+	for i := range nodes {
+		if HasMarkOrTurn(&nodes[i]) {
+			names[nodes[i].Name] = true
+		}
+	}
+	for _, r := range requestsOf(indexes) {
+		if r.Emptied {
+			names[r.Node] = true
+		}
+	}
+	return names
+}
+
+// HasMarkOrTurn reports whether the Node itself gives a reason to look for a drain.
+func HasMarkOrTurn(n *corev1.Node) bool {
+	return metav1.HasAnnotation(n.ObjectMeta, v1alpha1.AnnotationTurn) || nodestate.MarkOf(n) != nil
 }
 
 // drainOf returns the drain of a node, or nil if the node is not being emptied.
