@@ -53,6 +53,15 @@ func CoalesceBy(delay func(client.Object, reconcile.Request) time.Duration, requ
 	}
 }
 
+// DelayForBlock returns perIndex for each index of the PodIndex that the request names, or zero if the cache lacks it.
+func DelayForBlock(cached client.Reader, r reconcile.Request, perIndex time.Duration) time.Duration {
+	block := &v1alpha1.PodIndex{}
+	if cached.Get(context.Background(), r.NamespacedName, block, Shared) != nil {
+		return 0
+	}
+	return time.Duration(len(block.Spec.Indices)) * perIndex
+}
+
 // leadsToNewPods reports whether a new object is a step toward new pods. Those get priority: a new set would otherwise queue behind every
 // set that rolls, in each controller of the chain.
 func leadsToNewPods(o client.Object) bool {

@@ -28,6 +28,8 @@ const (
 	openRetry = 10 * time.Second
 	// coalesceFor gathers changes: a node that is marked or lost concerns all its pods.
 	coalesceFor = 100 * time.Millisecond
+	// gatherForIndex is the delay for each index of a block, since a reconcile reads them all. It is a second for a full block.
+	gatherForIndex = 4 * time.Millisecond
 	// workers serve different blocks and Nodes: a zone that is marked concerns every set at once.
 	workers = 8
 )
@@ -146,14 +148,23 @@ func blockOf(s *v1alpha1.StatefulPod) reconcile.Request {
 	return kube.Request(s.Namespace, v1alpha1.PodIndexName(s.Spec.Set, s.Spec.Index/v1alpha1.BlockSize))
 }
 
+// gatherFor returns how long the change of one pod is batched.
+func (c *Controller) gatherFor(_ client.Object, r reconcile.Request) time.Duration {
+	if isNode := r.Namespace == ""; isNode {
+		return coalesceFor
+	}
+	return max(coalesceFor, kube.DelayForBlock(c.deps.Cached, r, gatherForIndex))
+}
+
 // SetupWithManager starts the watches.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	c.selectsByField = true
 	gathered := kube.Coalesce(coalesceFor, c.Requests)
+	gatheredByBlock := kube.CoalesceBy(c.gatherFor, c.Requests)
 	b := builder.ControllerManagedBy(mgr).Named("maintenance").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.PodIndex{}, gathered, builder.WithPredicates(fieldsChanged(indexFields))).
-		Watches(&v1alpha1.StatefulPod{}, gathered, builder.WithPredicates(fieldsChanged(statefulPodFields))).
-		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(fieldsChanged(podFields)))
+		Watches(&v1alpha1.StatefulPod{}, gatheredByBlock, builder.WithPredicates(fieldsChanged(statefulPodFields))).
+		Watches(&corev1.Pod{}, gatheredByBlock, builder.WithPredicates(fieldsChanged(podFields)))
 	if c.Nodes {
 		b = b.Watches(&v1alpha1.Operation{}, gathered).
 			Watches(&corev1.Node{}, gathered, builder.WithPredicates(fieldsChanged(c.nodeFields)))

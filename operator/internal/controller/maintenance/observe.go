@@ -23,7 +23,7 @@ import (
 func (c *Controller) readBlock(ctx context.Context, key types.NamespacedName) (plan.Block, bool, error) {
 	b := plan.Block{Index: &v1alpha1.PodIndex{}, Pods: map[string]*corev1.Pod{}, Nodes: map[string]*corev1.Node{},
 		Revisions: map[string]*v1alpha1.Revision{}, Drainers: c.Drainers, Now: c.deps.Clock.Now()}
-	if found, err := kube.Get(ctx, c.deps.Cached, key, b.Index); err != nil || !found {
+	if found, err := kube.Get(ctx, c.deps.Cached, key, b.Index, kube.Shared); err != nil || !found {
 		return b, false, err
 	}
 	owner := metav1.GetControllerOf(b.Index)
@@ -64,7 +64,7 @@ func (c *Controller) readPods(ctx context.Context, b *plan.Block) error {
 			continue
 		}
 		pod := &corev1.Pod{}
-		found, err := kube.Get(ctx, c.deps.Cached, client.ObjectKeyFromObject(s), pod)
+		found, err := kube.Get(ctx, c.deps.Cached, client.ObjectKeyFromObject(s), pod, kube.Shared)
 		if err != nil {
 			return err
 		}

@@ -36,6 +36,8 @@ const (
 	coalesceFor = 100 * time.Millisecond
 	// gatherForIndex is the delay for each index of the block, for a change that only affects a count.
 	gatherForIndex = 20 * time.Millisecond
+	// progressForIndex is the same for an Operation that is under way. It is a second for a full block.
+	progressForIndex = 4 * time.Millisecond
 )
 
 // Controller reconciles PodIndexes.
@@ -122,16 +124,22 @@ func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	return nil
 }
 
-// gatherFor returns how long a change is batched. That of a StatefulPod with an open grant, or of an available one, only changes a
+// gatherStatefulPod returns how long a change is batched. That of a StatefulPod with an open grant, or of an available one, only changes a
 // count, so it waits for the others of its block.
-func (c *Controller) gatherFor(o client.Object, r reconcile.Request) time.Duration {
-	block := &v1alpha1.PodIndex{}
-	s, ok := o.(*v1alpha1.StatefulPod)
-	onlyChangesCount := ok && (spodstate.HasOpenGrant(s) || s.Status.Available)
-	if !onlyChangesCount || c.deps.Cached.Get(context.Background(), r.NamespacedName, block, kube.Shared) != nil {
+func (c *Controller) gatherStatefulPod(o client.Object, r reconcile.Request) time.Duration {
+	s := o.(*v1alpha1.StatefulPod)
+	if !spodstate.HasOpenGrant(s) && !s.Status.Available {
 		return coalesceFor
 	}
-	return max(coalesceFor, time.Duration(len(block.Spec.Indices))*gatherForIndex)
+	return max(coalesceFor, kube.DelayForBlock(c.deps.Cached, r, gatherForIndex))
+}
+
+// gatherOperation returns how long a change is batched. The end of an Operation frees its indices, so only its progress waits.
+func (c *Controller) gatherOperation(o client.Object, r reconcile.Request) time.Duration {
+	if o.(*v1alpha1.Operation).Ended() {
+		return 0
+	}
+	return kube.DelayForBlock(c.deps.Cached, r, progressForIndex)
 }
 
 // SetupWithManager starts the watches.
@@ -139,7 +147,7 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	return builder.ControllerManagedBy(mgr).Named("podindex").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.PodIndex{}, kube.Coalesce(0, c.Requests)).
-		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, c.Requests)).
-		Watches(&v1alpha1.StatefulPod{}, kube.CoalesceBy(c.gatherFor, c.Requests)).
+		Watches(&v1alpha1.Operation{}, kube.CoalesceBy(c.gatherOperation, c.Requests)).
+		Watches(&v1alpha1.StatefulPod{}, kube.CoalesceBy(c.gatherStatefulPod, c.Requests)).
 		Complete(c)
 }
