@@ -23,6 +23,9 @@ const maintain = "kubectl-assent maintain --drain-flag=--delete-emptydir-data --
 // The cluster grows from one subtest to the next. Each subtest brings it to the state that it needs, so -run can select any.
 func TestUpgradeUnderZalando(t *testing.T) {
 	z := startZalando(t, 1)
+	// The operator drops a pod's event that comes while it is busy (processPodEvent in its pkg/cluster/cluster.go). If it misses the
+	// deletion of a single instance that is also evicted, it ignores the next subtest's edit until these limits of ten minutes end.
+	z.configure(`{"pod_deletion_wait_timeout": "1m", "pod_label_wait_timeout": "1m"}`)
 	writer := z.startWriter()
 	run := func(name string, instances int, guarded bool, test func(*zalando)) {
 		t.Run(name, func(t *testing.T) {
