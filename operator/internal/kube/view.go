@@ -123,7 +123,7 @@ func groupsByContent(o client.Object) (groups []Group) {
 	return groups
 }
 
-// List uses the index where the options allow it. A Group replaces a field selector, which is then only for other readers.
+// List uses the index where the options allow it.
 func (v *View) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	o := (&client.ListOptions{}).ApplyOptions(options)
 	var names []string
@@ -140,7 +140,7 @@ func (v *View) List(ctx context.Context, list client.ObjectList, options ...clie
 			o.LabelSelector = nil // the group covers every term of the selector
 		}
 	}
-	if len(names) > 0 {
+	if len(names) > 0 && o.FieldSelector == nil {
 		client.MatchingFields{groupField: names[0]}.ApplyToList(o)
 	}
 	return v.Reader.List(ctx, list, o)

@@ -95,10 +95,10 @@ func (c *Controller) updateNodeAnswer(ctx context.Context, name string) (time.Du
 	if !c.deps.Rights.Allow(ctx, "", kube.PatchNodes) {
 		return openRetry, nil
 	}
-	next, err := c.planAnswer(ctx, c.deps.Cached, n)
+	next, err := c.planAnswer(ctx, c.deps.Cached, kube.AboutNode(name), n)
 	if err == nil && next.changed && (next.State == nodestate.Clear || next.dependsOnDisks) {
 		// On Clear somebody may switch the node off, and on Denied maintain leaves it out. So live reads confirm both.
-		next, err = c.planAnswer(ctx, c.deps.Live, n)
+		next, err = c.planAnswer(ctx, c.deps.Live, c.livePodsOn(name), n)
 	}
 	if err != nil {
 		return 0, err
@@ -123,8 +123,8 @@ type plannedAnswer struct {
 }
 
 // planAnswer reads what is on the Node through r, and returns its answer.
-func (c *Controller) planAnswer(ctx context.Context, r client.Reader, n *corev1.Node) (next plannedAnswer, err error) {
-	view, err := c.readNodeView(ctx, r, n)
+func (c *Controller) planAnswer(ctx context.Context, r client.Reader, onNode client.ListOption, n *corev1.Node) (next plannedAnswer, err error) {
+	view, err := c.readNodeView(ctx, r, onNode, n)
 	if err != nil {
 		return next, err
 	}

@@ -153,13 +153,13 @@ func (c *Controller) confirmLostNodes(ctx context.Context, b *plan.Block, lost [
 	return nil
 }
 
-// readNodeView returns the Node with Assent's Pods, Operations and StatefulPods on it. Pods are read through r, the rest from the cache.
-func (c *Controller) readNodeView(ctx context.Context, r client.Reader, n *corev1.Node) (plan.NodeView, error) {
+// readNodeView returns the Node with Assent's Pods, Operations and StatefulPods on it. Pods are read through r, for which onNode
+// selects those of the node. The rest is read from the cache.
+func (c *Controller) readNodeView(ctx context.Context, r client.Reader, onNode client.ListOption, n *corev1.Node) (plan.NodeView, error) {
 	view := plan.NodeView{Node: n, Now: c.deps.Clock.Now()}
 	pods := &corev1.PodList{}
 	ops := &v1alpha1.OperationList{}
-	opts := append(c.matchingPodsOn(n.Name), client.HasLabels{v1alpha1.LabelSet})
-	if err := kube.ListIn(ctx, r, c.Namespaces, pods, opts...); err != nil {
+	if err := kube.ListIn(ctx, r, c.Namespaces, pods, onNode, client.HasLabels{v1alpha1.LabelSet}); err != nil {
 		return view, fmt.Errorf("listing the pods on node %s: %w", n.Name, err)
 	}
 	for i := range pods.Items {
@@ -206,11 +206,10 @@ func (c *Controller) statefulPodsOn(ctx context.Context, node string) ([]v1alpha
 	return slices.DeleteFunc(list.Items, func(s v1alpha1.StatefulPod) bool { return s.Status.Node != node }), nil
 }
 
-// matchingPodsOn returns the options that select the Pods of one node, in the cache and in the API server. Callers must filter the result too.
-func (c *Controller) matchingPodsOn(node string) []client.ListOption {
-	options := []client.ListOption{kube.AboutNode(node)}
-	if c.selectsByField {
-		options = append(options, client.MatchingFields{"spec.nodeName": node})
+// livePodsOn returns the option that selects the Pods of one node in the API server. Callers must filter the result too.
+func (c *Controller) livePodsOn(node string) client.ListOption {
+	if !c.selectsByField {
+		return &client.ListOptions{}
 	}
-	return options
+	return client.MatchingFields{"spec.nodeName": node}
 }
