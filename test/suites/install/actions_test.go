@@ -128,11 +128,10 @@ func paysTheUndo(u *tenant, pd *recipeServer) {
 	pd.awaits(u, `\+102 -102`)
 	before := u.pods()
 	u.prints("apply -f -", "configured", pd.recipe(u, "tikv"))
-	// The edited rules are being compiled. If the evaluation for db-1 times out for that, db-0 prepares in its place.
-	pd.awaits(u, `\+102 -102 \+10[01]`)
+	pd.awaits(u, `\+102 -102 \+101`)
 	u.pluginPrints("why db", "answers 200 OK")
 	u.kubectl("rollout undo statefulset db")
-	pd.awaits(u, `\+102 -102 (\+101 -101|\+100 -100) \+102`)
+	pd.awaits(u, `\+102 -102 \+101 -101 \+102`)
 	u.requireReplaced(before)
 	require.Contains(u, u.kubectl("label statefulset db assent.dev/policy- --dry-run=server"), "may no longer be able to undo leaders.evict for db-2")
 	require.Contains(u, u.kubectl("delete policy tikv"), "can no longer undo leaders.evict for db-2")
