@@ -76,7 +76,7 @@ lag_of(name) := object.get(data.facts.members[name], "lag", "unknown")
 # title: How soon a member's node goes
 # description: >
 #   3 if it is going now, and 0 if it stays. Otherwise it is still to be drained, or unknown. That is 2 in the leader's own zone, which
-#   an upgrade finishes first, and 1 elsewhere.
+#   an upgrade often finishes first, and 1 elsewhere.
 urgency_of(name) := 3 if {
 	is_going(node_of(name))
 } else := 0 if {

@@ -36,7 +36,7 @@ test_a_node_that_is_going_comes_after_a_pending_one if {
 	}
 }
 
-# An upgrade finishes a zone before it begins the next, so a successor there would hand over before any member's node is done.
+# An upgrade often goes zone by zone, so a successor in the leader's zone might hand over before any member's node is done.
 test_a_pending_node_of_another_zone_comes_first if {
 	in_a := object.union(pending, {"zone": "a"})
 	in_b := object.union(pending, {"zone": "b"})
