@@ -53,6 +53,8 @@ type cachedResult struct {
 	bySystem bool
 	// round is the one in which the step was last evaluated.
 	round int
+	// getsSecondTry is true if the end of the request cut the evaluation short, and not for the second time in a row.
+	getsSecondTry bool
 	// needsRequest is nil unless the policy named needs that count against the caps.
 	needsRequest *needsRequest
 }
@@ -216,7 +218,7 @@ func (b *batch) deriveInput(i *decision.Instance, view *decision.View) *decision
 // canRepeatDefer reports whether a cached defer of the policy is given again: either nothing has changed, or the step was already
 // evaluated in this round. Otherwise a request that runs out of time would start over with every change, and never reach its last steps.
 func (b *batch) canRepeatDefer(m *cachedResult, basisKey string) bool {
-	if m.bySystem || m.basisKey != basisKey {
+	if m.bySystem || m.getsSecondTry || m.basisKey != basisKey {
 		return false
 	}
 	stillValid := b.unchanged && b.inputs.Now.Before(m.until)
@@ -262,6 +264,9 @@ func (b *batch) evaluatePolicy(ctx context.Context, policy contract.Policy, i *d
 		d.MaxPreparing = q.Options.MaxPreparing()
 	}
 	b.recordVerdict(i, &d, basis.cacheKey())
+	if d.Verdict == decision.Defer && ctx.Err() != nil {
+		b.grantSecondTry(i)
+	}
 	e := contract.Entry{Decision: d, Question: q, Reads: reads, Manifest: b.policy.Manifest(), Facts: visible.snapshot, Took: b.Clock.Now().Sub(began)}
 	if prepares {
 		b.cached[i.Step].needsRequest = &needsRequest{entry: e}
@@ -297,6 +302,14 @@ func (b *batch) recordVerdict(i *decision.Instance, d *decision.Decision, basisK
 		}
 		b.cached[i.Step] = &cachedResult{decision: *d, until: until, basisKey: basisKey, round: b.round}
 	}
+}
+
+// grantSecondTry keeps the place of a step whose evaluation was cut short, as while its rules are compiled. There is no third try in a
+// round, since a step that is always too slow would starve those after it.
+func (b *batch) grantSecondTry(i *decision.Instance) {
+	previous := b.Evaluator.cached[i.Step]
+	hadSecondTry := previous != nil && previous.getsSecondTry
+	b.cached[i.Step].getsSecondTry = !hadSecondTry
 }
 
 // faultInRequest returns what in the request itself keeps a step from being approved, or nil.

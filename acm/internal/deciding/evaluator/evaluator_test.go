@@ -355,6 +355,30 @@ func TestEveryPodGetsItsTurnHoweverOftenTimeRunsOut(t *testing.T) {
 	require.Equal(t, 2, asked["a-4"], "then the first are evaluated anew")
 }
 
+// The rules may still be compiled when the request ends. The pod is not evaluated then, and must not lose its place for that.
+func TestAPodWhoseEvaluationIsCutShortComesFirstOnceMore(t *testing.T) {
+	// After the second cut, the next pod has its turn: one that is always too slow must not starve it.
+	for _, cuts := range []int{1, 2} {
+		c := newFixture(t)
+		c.settle(waits(1), waits(2))
+		var asked []string
+		for request := 0; request <= cuts; request++ {
+			ctx, endRequest := context.WithCancel(context.Background())
+			c.policy.answer = func(q *decision.Question, _ *facts.Snapshot) decision.Outcome {
+				asked = append(asked, q.Target.Pod)
+				if request < cuts && q.Target.Pod == "a-2" {
+					endRequest()
+					return decision.Outcome{Err: &decision.SystemError{Code: decision.CodePolicyTimeout, Message: "no answer in time"}}
+				}
+				return decision.Outcome{Defer: []any{map[string]any{"code": "a.waits", "message": "later"}}}
+			}
+			c.evaluator.Evaluate(ctx, c.request(waits(1), waits(2)))
+			endRequest()
+		}
+		require.Equal(t, []string{"a-2", "a-2", "a-1"}, asked, "after %d cuts", cuts)
+	}
+}
+
 // An answer that comes after its deadline is none, so a caller in a hurry would never get any.
 func TestABatchEndsBeforeItsCallersDeadline(t *testing.T) {
 	c := newFixture(t)
