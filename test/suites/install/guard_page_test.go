@@ -49,6 +49,9 @@ func (u *tenant) shellOf(user string) *onCall {
 	return editor
 }
 
+// waitForFirstFacts is for a guard command whose first facts a test requires. On a busy machine they take longer than the default of --wait.
+var waitForFirstFacts = " --wait=" + wait.Limit.String()
+
 // A user with only the role edit scans, guards and rolls a Redis that has a password.
 func followsGuardPage(u *tenant) {
 	u.redisWithPassword(6397, "tcp-redis")

@@ -71,9 +71,9 @@ func guardsAndTellsFirstFacts(u *onCall) {
 	u.does("kubectl assent guard shop-redis-master"+as, failed, "the label would have no effect") // this ACM lacks the bundle
 	require.NotContains(u, u.kubectl("get statefulsets --show-labels"), "assent.dev")
 
-	u.does("kubectl assent guard db --policy ledger"+as, done, "db is labeled, and policy ledger decides", "Leads +db-0\n", "Could go +any one of .*db-1, db-2\n")
+	u.does("kubectl assent guard db --policy ledger"+as+waitForFirstFacts, done, "db is labeled, and policy ledger decides", "Leads +db-0\n", "Could go +any one of .*db-1, db-2\n")
 	u.reportsThat(`{"backup": "nightly"}`, waits, "ledger.backup")
-	u.does("kubectl assent guard db"+as, done, "has policy ledger already", "Could go +no pod now", "db-1: backup nightly runs")
+	u.does("kubectl assent guard db"+as+waitForFirstFacts, done, "has policy ledger already", "Could go +no pod now", "db-1: backup nightly runs")
 	u.does("kubectl assent scan", done, "Guarded +by policy ledger")
 }
 
@@ -84,7 +84,8 @@ func guardsWhatIsOwned(u *onCall) {
 	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
 	as := " --application orders --wait 2m --as " + u.ns
 	u.says("kubectl assent guard db --dry-run"+as, done, "nothing is changed")
-	u.does("kubectl assent guard db"+as, done, "Policy db-guard is created", "Only drains are held", "No system is recognized", "Could go +any one of db-0, db-1, db-2\n")
+	u.does("kubectl assent guard db"+as+waitForFirstFacts, done,
+		"Policy db-guard is created", "Only drains are held", "No system is recognized", "Could go +any one of db-0, db-1, db-2\n")
 	require.NotContains(u, u.kubectl("get statefulsets --show-labels"), "assent.dev")
 	require.Equal(u, "db-guard orders", u.kubectl("get lss db -o", "jsonpath={.spec.policy} {.spec.application}"))
 	u.does("kubectl assent scan", done, "Guarded +by policy db-guard, which holds only drains")

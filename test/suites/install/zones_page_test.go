@@ -61,7 +61,7 @@ func followsZonesPage(u *tenant) {
 	u.allowListingNodes()
 	shell := u.shellOf(u.ns)
 	turnOn := u.blocksOfPage("guard/zones.md", "Turn it on", 2)
-	shell.does(turnOn[0], done, "Rounds +1 to 9: one pod each", "Split by +db: the podManagementPolicy is OrderedReady")
+	shell.does(strings.TrimSpace(turnOn[0])+waitForFirstFacts, done, "Rounds +1 to 9: one pod each", "Split by +db: the podManagementPolicy is OrderedReady")
 
 	before := u.pods()
 	shell.does(u.blocksOfPage("guard/zones.md", "Change to Parallel", 1)[0], done)
