@@ -28,6 +28,7 @@ func TestUpgradeUnderZalando(t *testing.T) {
 	z.configure(`{"pod_deletion_wait_timeout": "1m", "pod_label_wait_timeout": "1m"}`)
 	writer := z.startWriter()
 	run := func(name string, instances int, guarded bool, test func(*zalando)) {
+		z.configure(waitForStandby(guarded))
 		t.Run(name, func(t *testing.T) {
 			z := z.in(t)
 			z.scale(instances)
@@ -44,6 +45,16 @@ func TestUpgradeUnderZalando(t *testing.T) {
 	run("two with a lagging replica", 2, true, (*zalando).lagDelaysTheCordon)
 	run("three plain", 3, false, (*zalando).upgradesAllNodes)
 	run("three guarded", 3, true, (*zalando).upgradesAllNodes)
+}
+
+// waitForStandby returns how long the operator waits for a synchronous standby after a cordon. It tries no second time
+// (moveMasterPodsOffNode in its pkg/controller/node.go). A guard delays the cordon until there is one, so its default must do then.
+// Without a guard, the manual advises a longer time.
+func waitForStandby(guarded bool) string {
+	if guarded {
+		return `{"patroni_api_check_timeout": "5s"}`
+	}
+	return `{"patroni_api_check_timeout": "2m"}`
 }
 
 // in returns the same world for a subtest. The operator stays that of the whole test.
