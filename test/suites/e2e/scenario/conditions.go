@@ -60,7 +60,6 @@ func (l Labeled) unreadyWithAlarm() Labeled {
 // curesMemoryAlarms lowers the limit of each running node. A new pod has the configured one, as if the release had raised it.
 func (r *Run) curesMemoryAlarms(ctx context.Context) error {
 	r.outage = true
-	r.stopped = true // all pods are unready, so the next goes once the last one's node is back, which may be before its probe says so
 	const lower = `rpc:multicall([node() | nodes()], vm_memory_monitor, set_vm_memory_high_watermark, [{absolute, 1000000}]).`
 	if err := r.rabbitmq(ctx, "rabbitmqctl", "--erlang-cookie", "change-me-too", "eval", lower); err != nil {
 		return err
@@ -74,37 +73,17 @@ func (r *Run) curesMemoryAlarms(ctx context.Context) error {
 	if err := r.kubectl(ctx, "set env statefulset rabbitmq MORE_MEMORY=yes"); err != nil {
 		return err
 	}
-	return errors.Join(r.rolled(ctx, 3), r.keptMajority())
+	return r.rolledOneAtATime(ctx, 3)
 }
 
-// keptMajority errs if two of three members were down at once in this part. It goes by their own answers, and not by their pods' probes.
-func (r *Run) keptMajority() error {
-	spare, counted := r.quorum.Spare()
-	switch {
-	case !counted:
-		return errors.New("no member has named the voters")
-	case spare < 0:
-		return errors.New("two members were down at once")
-	}
-	return nil
-}
-
-// rolledOneAtATime is rolled, and errs too if a pod was stopped before the last one was Ready.
+// rolledOneAtATime waits for the end of a rollout. It errs unless so many pods were stopped in this part, and none beside another.
 func (r *Run) rolledOneAtATime(ctx context.Context, stops int) error {
-	if err := r.rolled(ctx, stops); err != nil {
-		return err
-	}
-	if most := r.rec.MostDownByUs(); most != 1 {
-		return fmt.Errorf("%d pods were down at once", most)
-	}
-	return nil
-}
-
-// rolled waits for the end of a rollout. It errs unless so many pods were stopped in this part.
-func (r *Run) rolled(ctx context.Context, stops int) error {
 	err := until(ctx, "each pod to be stopped", func(context.Context) error { return r.checkStops(stops, "") })
 	if err := errors.Join(err, r.settles(ctx)); err != nil {
 		return errors.Join(err, r.showWhy(ctx, ""))
+	}
+	if most := r.rec.MostDownByUs(); most != 1 {
+		return fmt.Errorf("%d pods were down at once", most)
 	}
 	return errors.Join(r.checkStops(stops, ""), r.servesWith(ctx, 3), r.kubectl(ctx, "get events --field-selector=reason=PolicyWarning"))
 }

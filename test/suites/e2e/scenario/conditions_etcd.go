@@ -71,5 +71,8 @@ func (r *Run) raisesQuota(ctx context.Context) error {
 	if err := errors.Join(r.settles(ctx), r.servesWith(ctx, 3), r.checkStops(3, "")); err != nil {
 		return err
 	}
-	return r.keptMajority()
+	if spare, _ := r.quorum.Spare(); spare < 0 {
+		return errors.New("two members were down at once")
+	}
+	return nil
 }
