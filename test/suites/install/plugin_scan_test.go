@@ -84,8 +84,7 @@ func guardsWhatIsOwned(u *onCall) {
 	u.kubectl("create rolebinding editor --clusterrole=edit --user=" + u.ns)
 	as := " --application orders --wait 2m --as " + u.ns
 	u.says("kubectl assent guard db --dry-run"+as, done, "nothing is changed")
-	u.does("kubectl assent guard db"+as+waitForFirstFacts, done,
-		"Policy db-guard is created", "Only drains are held", "No system is recognized", "Could go +any one of db-0, db-1, db-2\n")
+	u.does("kubectl assent guard db"+as, done, "Policy db-guard is created", "Only drains are held", "No system is recognized", "Could go +any one of db-0, db-1, db-2\n")
 	require.NotContains(u, u.kubectl("get statefulsets --show-labels"), "assent.dev")
 	require.Equal(u, "db-guard orders", u.kubectl("get lss db -o", "jsonpath={.spec.policy} {.spec.application}"))
 	u.does("kubectl assent scan", done, "Guarded +by policy db-guard, which holds only drains")

@@ -265,7 +265,7 @@ func (b *batch) evaluatePolicy(ctx context.Context, policy contract.Policy, i *d
 	}
 	b.recordVerdict(i, &d, basis.cacheKey())
 	if d.Verdict == decision.Defer && ctx.Err() != nil {
-		b.grantSecondTry(i)
+		b.allowSecondTry(i)
 	}
 	e := contract.Entry{Decision: d, Question: q, Reads: reads, Manifest: b.policy.Manifest(), Facts: visible.snapshot, Took: b.Clock.Now().Sub(began)}
 	if prepares {
@@ -304,9 +304,9 @@ func (b *batch) recordVerdict(i *decision.Instance, d *decision.Decision, basisK
 	}
 }
 
-// grantSecondTry keeps the place of a step whose evaluation was cut short, as while its rules are compiled. There is no third try in a
+// allowSecondTry keeps the place of a step whose evaluation was cut short, as while its rules are compiled. There is no third try in a
 // round, since a step that is always too slow would starve those after it.
-func (b *batch) grantSecondTry(i *decision.Instance) {
+func (b *batch) allowSecondTry(i *decision.Instance) {
 	previous := b.Evaluator.cached[i.Step]
 	hadSecondTry := previous != nil && previous.getsSecondTry
 	b.cached[i.Step].getsSecondTry = !hadSecondTry
