@@ -65,7 +65,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	case p.Idle(), p.OnlyWaits && c.allLabeled(ctx, in.Workload):
 		return reconcile.Result{RequeueAfter: withOwnerPoll(in, p.Again)}, nil
 	}
-	again, err := c.reconcileLive(ctx, req)
+	again, err := c.reconcileLive(ctx, req, in.Set)
 	switch {
 	case apierrors.IsAlreadyExists(err):
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
@@ -77,10 +77,13 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 
 // reconcileLive plans on live reads, writes the plan, and returns when to reconcile again. If the API server rejects a write, it
 // records the rejection in the stand-in, or else in an Event.
-func (c *Controller) reconcileLive(ctx context.Context, req reconcile.Request) (time.Duration, error) {
+func (c *Controller) reconcileLive(ctx context.Context, req reconcile.Request, cached *v1alpha1.LiStatefulSet) (time.Duration, error) {
 	in, err := c.readLiveInput(ctx, req.NamespacedName)
 	if err != nil {
 		return 0, err
+	}
+	if awaitsDeleteEvent(cached, in) {
+		return conflictRetry, nil
 	}
 	c.reportDeletions(ctx, req.NamespacedName, in)
 	p := plan.Make(in)

@@ -50,6 +50,12 @@ func (g *deletions) hasUnreported(key types.NamespacedName) bool {
 	return workload || standIn
 }
 
+// awaitsDeleteEvent reports whether a stand-in and its workload are gone, and the watch has yet to say so. The pods keep our labels until
+// it has, because reportDeletions finds them only by those.
+func awaitsDeleteEvent(cached *v1alpha1.LiStatefulSet, live plan.Input) bool {
+	return cached.StandsIn() && live.Set == nil && live.Workload == nil
+}
+
 // reportDeletions emits an Event for each interruption of the protection that no object shows anymore.
 func (c *Controller) reportDeletions(ctx context.Context, key types.NamespacedName, in plan.Input) {
 	if uid, was := c.deletions.workloads.LoadAndDelete(key); was {
