@@ -194,6 +194,16 @@ is_back(name) if {
 	pod.revision != input.target.revision
 	pod.terminating == false
 	has_started(data.facts.members[name])
+	not awaits_probe(name)
+}
+
+# METADATA
+# title: The other member is cured, and its pod may be about to become Ready
+# description: Clients reach it only then. It gets one minute, since its probe may not pass before all members are cured.
+awaits_probe(name) if {
+	not data.facts.members[name].condition
+	data.facts.pods[name].ready == false
+	input.now < data.facts.pods[name].since + 60
 }
 
 # METADATA

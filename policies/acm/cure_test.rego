@@ -162,6 +162,18 @@ test_the_next_goes_once_the_last_is_back_although_not_ready if {
 	waits([alarmed, well, alarmed], object.union(updated, {"pods": {"db-2": {"revision": "r2"}}}), "restart.one_at_a_time")
 }
 
+updated_since(seconds) := object.union(restarting, {"pods": {"db-1": {"revision": "r2", "since": testing.now - seconds}}})
+
+test_the_probe_of_a_cured_member_gets_a_minute if {
+	waits([alarmed, well, alarmed], updated_since(59), "restart.one_at_a_time")
+	goes([alarmed, well, alarmed], updated_since(60))
+	goes([alarmed, well, alarmed], object.union(updated_since(1), {"pods": {"db-1": {"ready": true}}}))
+}
+
+test_nobody_waits_for_the_probe_of_a_member_that_is_still_stuck if {
+	every member in [alarmed, sealed] { goes([member, member, member], updated_since(1)) }
+}
+
 restarting_for(seconds) := object.union(restarting, {"in_flight": {"db-1": {"since": testing.now - seconds}}})
 
 test_a_pod_that_stays_down_holds_no_cure_for_ever if {
