@@ -80,6 +80,38 @@ func TestSlowPodsAreConfirmedByAnEchoAndNotByAList(t *testing.T) {
 	require.Equal(t, 3, cost["echoes"])
 }
 
+// withoutRestingBlocks is large, but every reconcile reads all pods, as during the drain of a zone.
+func withoutRestingBlocks(t *testing.T) *driven {
+	t.Helper()
+	t.Parallel()
+	d := newDriven(t, 2*v1alpha1.BlockSize)
+	d.acm.whole = true
+	d.roll()
+	return d
+}
+
+func TestAnEchoSparesTheListWhereNoBlockRests(t *testing.T) {
+	d := withoutRestingBlocks(t)
+	cost := d.counting(func() {
+		d.pass(10 * time.Second)
+		d.update(1)
+	})
+	require.Zero(t, cost["listed live"])
+	require.Equal(t, 1, cost["echoes"])
+}
+
+func TestAWatchThatIsStuckDoesNotHideAFailedPodWhereNoBlockRests(t *testing.T) {
+	d := withoutRestingBlocks(t)
+	d.pass(5 * time.Second)
+	d.stuck = true
+	d.setReady("db-3", corev1.ConditionFalse)
+	d.pass(5 * time.Second)
+	d.allow = 3
+	live := d.counting(func() { d.pass(20 * time.Second) })
+	require.Positive(t, live["listed live"], "without an echo the Pods are listed")
+	require.Len(t, d.deleted, d.warm)
+}
+
 func TestAStepInARestingBlockGoesWhenThePolicyDefersAllOthers(t *testing.T) {
 	d := large(t)
 	d.acm.evaluate = func(_ acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {

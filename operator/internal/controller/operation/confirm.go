@@ -32,7 +32,7 @@ func allowedCacheLag(in plan.Input) time.Duration {
 }
 
 // confirmInput reports, once for all grants of a reconcile, whether the cache was as new as the API server. The Pods of a large
-// application may lag by allowedCacheLag. If the cache was behind, it corrects the input. If the reconcile has skipped idle blocks, it may
+// application may lag by allowedCacheLag. If the cache was behind, it corrects the input. For a large application it may
 // return errReadAll or errAwaitEcho instead. StatefulPods and Operations need no check: this process writes them.
 func (c *Controller) confirmInput(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) (bool, error) {
 	sets, err := kube.ByName[v1alpha1.LiStatefulSet](ctx, c.deps.Live, c.deps.Parallel, kube.Keys(in.Sets))
@@ -49,7 +49,7 @@ func (c *Controller) confirmInput(ctx context.Context, in *plan.Input, grants []
 	case err != nil, c.podCacheIsFresh(in, app):
 		app.echoSentAt = time.Time{}
 		return sameSets && sameBlocks, err
-	case len(in.Idle) > 0:
+	case len(in.Idle) > 0, in.Size() > v1alpha1.BlockSize && !app.readsAll:
 		return false, c.sendEcho(ctx, in, grants, app)
 	}
 	samePods, err := c.confirmPods(ctx, in)

@@ -83,6 +83,8 @@ type application struct {
 	acceptsOmitted bool
 	// echoSentAt is when sendEcho wrote to a Pod; zero while no such write is awaited in the cache.
 	echoSentAt time.Time
+	// readsAll is true while a reconcile plans again after errReadAll. It then lists the Pods, and sends no further echo.
+	readsAll bool
 
 	pace          pace
 	requestState  plan.RequestState
@@ -190,6 +192,8 @@ func (c *Controller) planOnConfirmedInput(ctx context.Context, name types.Namesp
 	same, err := c.confirmInput(ctx, &in, p.Grants, app)
 	if errors.Is(err, errReadAll) {
 		app.blocks.WakeAll()
+		app.readsAll = true
+		defer func() { app.readsAll = false }()
 		return c.planOnConfirmedInput(ctx, name, app)
 	}
 	now := c.deps.Clock.Now()

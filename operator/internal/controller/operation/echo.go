@@ -14,13 +14,13 @@ import (
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
 
-// The two ways to continue when a reconcile has skipped idle blocks and its input cannot be confirmed.
+// The two ways to continue when the input of a large application cannot be confirmed.
 var (
 	errAwaitEcho = errors.New("a write is on its way to the cache")
 	errReadAll   = errors.New("the whole application has to be read")
 )
 
-// sendEcho proves that the cache is fresh, for a reconcile that skipped idle blocks. The cost of a live list grows with the
+// sendEcho proves that the cache of a large application is fresh. The cost of a live list grows with the
 // application. So sendEcho writes to a Pod that is about to go, and waits until the watch reports that write. The list is the last
 // resort. It returns errAwaitEcho or errReadAll.
 func (c *Controller) sendEcho(ctx context.Context, in *plan.Input, grants []plan.Grant, app *application) error {
