@@ -94,13 +94,10 @@ func (c *Controller) writeStatus(ctx context.Context, index *v1alpha1.PodIndex, 
 	return 0, nil
 }
 
-// smallBlock is up to how many indices a PodIndex's status is cheap to write.
-const smallBlock = 50
-
 // onlyProgress reports whether a large PodIndex's status would only repeat how far its Operations are. That is written with the next
 // reservation, or when one ends.
 func onlyProgress(index *v1alpha1.PodIndex, p plan.Plan) bool {
-	return len(index.Spec.Indices) > smallBlock && !p.StatusUrgent && p.Status.Open > 0 && slices.Equal(index.Status.Incarnations, p.Status.Incarnations)
+	return plan.IsLarge(index) && !p.StatusUrgent && p.Status.Open > 0 && slices.Equal(index.Status.Incarnations, p.Status.Incarnations)
 }
 
 // deleteOperations deletes Operations that are still as read: complete ones that were kept long enough, and those that nobody owns.

@@ -45,3 +45,22 @@ func TestPostponedLedger(t *testing.T) {
 		})
 	}
 }
+
+func TestALargeBlockPostponesItsCountsToo(t *testing.T) {
+	indices := make([]int32, v1alpha1.BlockSize)
+	for i := range indices {
+		indices[i] = int32(i)
+	}
+	w := block("db", 0).present("r1", indices...).pods("r1", indices...).on("n1", "temporary", 0)
+	w.store(Make(w.Input))
+	w.end(w.Operations[0].Name, v1alpha1.Verifying)
+	w.Operations[0].Status.State = string(v1alpha1.Verifying)
+	w.Operations[0].Status.Since = &metav1.Time{Time: noon}
+	w.Index.Spec.Maintenance = nil
+	w.Index.Generation++
+	w.StatefulPods[1].Status.Available = false
+	require.Equal(t, noon.Add(spodstate.UsualMove), Make(w.Input).StatusNotBefore)
+
+	w.present("r2", 2)
+	require.Zero(t, Make(w.Input).StatusNotBefore, "a reservation never waits")
+}

@@ -11,6 +11,12 @@ import (
 	"assent.dev/assent/operator/internal/model/spodstate"
 )
 
+// smallBlock is up to how many indices a PodIndex's status is cheap to write.
+const smallBlock = 50
+
+// IsLarge reports whether a PodIndex's status is too costly to write for a new count of settled indices alone.
+func IsLarge(index *v1alpha1.PodIndex) bool { return len(index.Spec.Indices) > smallBlock }
+
 // toStatus returns the ledger to store. While the set is gone or being deleted, observedGeneration stays as it is.
 func (l *ledger) toStatus() v1alpha1.PodIndexStatus {
 	s := v1alpha1.PodIndexStatus{
@@ -38,12 +44,15 @@ func (l *ledger) toStatus() v1alpha1.PodIndexStatus {
 }
 
 // postponedUntil returns the time until which the status write may be delayed, or zero for no delay. The write is delayed only if
-// nothing but observedGeneration changes, and a disruption has been in flight for less than spodstate.UsualMove.
+// a disruption has been in flight for less than spodstate.UsualMove, and nothing changes but observedGeneration and a large block's count.
 // This saves a write: a drained pod's maintenance request is removed from the spec when the Pod is gone, which raises the generation.
 // The status is written anyway once the pod is back.
 func (l *ledger) postponedUntil(next v1alpha1.PodIndexStatus) time.Time {
 	stored := l.in.Index.Status
 	next.ObservedGeneration = stored.ObservedGeneration
+	if IsLarge(l.in.Index) {
+		next.Settled = stored.Settled
+	}
 	if !equality.Semantic.DeepEqual(stored, next) {
 		return time.Time{}
 	}
