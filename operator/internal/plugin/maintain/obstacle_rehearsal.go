@@ -119,6 +119,7 @@ func (d *drainModel) needsNoSuccessor() bool {
 	return true
 }
 
+// findUnplaceable lists the Pending pods that may get a node once others have moved. Such a pod then opens a PDB, or takes a successor's place.
 func (d *drainModel) findUnplaceable() {
 	if d.startingIsUp || d.nodesUnknown {
 		return
@@ -128,7 +129,8 @@ func (d *drainModel) findUnplaceable() {
 	t := before.newRehearsal(0)
 	for _, r := range d.unscheduled {
 		sharesPDB := slices.ContainsFunc(d.leaving, func(other *resident) bool { return d.haveCommonPDB(r, other) })
-		if sharesPDB && len(t.fittingNodes(r)) == 0 {
+		concernsDrain := sharesPDB || dependsOnPlaces(r, d.leaving)
+		if concernsDrain && len(t.fittingNodes(r)) == 0 {
 			d.unplaceable = append(d.unplaceable, r)
 		}
 	}

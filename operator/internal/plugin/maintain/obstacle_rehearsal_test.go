@@ -140,6 +140,27 @@ func TestRehearsal(t *testing.T) {
 	})
 }
 
+// A Pending pod must run near the cache, and has its disk on b1. The cache can only move there, and so can the pair.
+func TestRehearsalOfAPendingPodThatFollowsAMovedOne(t *testing.T) {
+	follower := func(cpus int64) func(*surveyed) {
+		return func(c *surveyed) {
+			c.Nodes[2].Spec.Unschedulable = true
+			c.addPods("cache", 1, "a1")
+			c.addPair("web", 3)
+			pending := c.addPods("follower", cpus, "b1")
+			c.addVolumes(pending, corev1.LabelHostname)
+			near := []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelTopologyZone, LabelSelector: selectingApp("cache")}}
+			pending[0].Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: near}}
+			pending[0].Spec.NodeName = ""
+			pending[0].Status = corev1.PodStatus{Phase: corev1.PodPending}
+		}
+	}
+	requireDrains(t, map[string]drainCase{
+		"it may take the room": {follower(8), drainUnknown, "depends on where the scheduler puts other pods"},
+		"it leaves room":       {follower(1), drainEnds, ""},
+	})
+}
+
 // addDatabase adds a primary on the first of the nodes, a replica on each other one, and the primary's PDB.
 func (c *surveyed) addDatabase(ofCluster map[string]string, roleLabel, primary, nodes string) []corev1.Pod {
 	pods := c.addPods("db", 2, nodes)

@@ -161,6 +161,18 @@ func selectorOf(s *metav1.LabelSelector) labels.Selector {
 	return selector
 }
 
+// dependsOnPlaces reports whether r's placement rules count one of the other pods.
+func dependsOnPlaces(r *resident, others []*resident) bool {
+	spreadsWithOthers := slices.ContainsFunc(r.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
+		selector := selectorOf(c.LabelSelector)
+		isCounted := func(other *resident) bool {
+			return other.Namespace == r.Namespace && selector.Matches(labels.Set(other.Labels))
+		}
+		return c.WhenUnsatisfiable == corev1.DoNotSchedule && slices.ContainsFunc(others, isCounted)
+	})
+	return spreadsWithOthers || len(partnersOf(r, others)) > 0 || len(rivalsOf(r, others)) > 0
+}
+
 // placementRules returns a function that reports whether the places of other pods allow r on a node.
 func (s *scheduler) placementRules(r *resident, m *moves) func(*corev1.Node) bool {
 	forbidden := map[domain]bool{}
