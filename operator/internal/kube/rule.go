@@ -32,7 +32,7 @@ func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, er
 
 // HoldOf returns how the API server would hold the workload's Pods; empty without the admission policy.
 //
-// A StatefulSet may need HoldByPod too. An API server stops watching StatefulSets when the admission policy is deleted, and does
+// A StatefulSet may need HoldByPod too. Up to 1.37, an API server stops watching StatefulSets when the admission policy is deleted, and does
 // not begin again when it comes back (ensureParamsForPolicyLocked in k8s.io/apiserver starts a shared informer only once).
 func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (hold v1alpha1.Hold, old bool, err error) {
 	hold = v1alpha1.HoldByOwner

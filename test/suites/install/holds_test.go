@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"k8s.io/apimachinery/pkg/util/version"
-	"k8s.io/client-go/discovery"
 )
 
 // The ways to hold a scale-in that docs/contributing/decisions.md rejects, each in its smallest form against the real controllers.
@@ -108,9 +106,7 @@ func heldOwnerStopsParallel(u *tenant) {
 	u.holdOwners()
 	u.kubectl("scale statefulset db --replicas=2")
 	u.controllerReports("pods=3 ready=3")
-	server, err := discovery.NewDiscoveryClientForConfigOrDie(u.cp.Config()).ServerVersion()
-	require.NoError(u, err)
-	if version.MustParseGeneric(server.GitVersion).AtLeast(version.MajorMinor(1, 38)) {
+	if u.kubernetesIsAtLeast("1.38") {
 		u.staysAway("db-0")
 	} else {
 		u.comesBack("db-0", "v1", func() { u.kubectl(deletePod + "db-0") })

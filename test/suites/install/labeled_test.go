@@ -347,5 +347,9 @@ func brokenRule(u *tenant, acm string) {
 	u.awaits("set db 3 Waiting the admission policy assent-guarded-pods is not installed")
 	apply(u.T, u.cp, "guards", nowhere)
 	u.awaitsHold(statefulSetController, "db-2")
-	u.awaits("set db 3 Waiting .*restart the API server")
+	if u.kubernetesIsAtLeast("1.38") { // its API server goes on watching StatefulSets
+		u.prints("get lss db -o jsonpath={.spec.guards.hold}/{.status.summary.state}", "by-owner/Stable")
+	} else {
+		u.awaits("set db 3 Waiting .*restart the API server")
+	}
 }

@@ -19,6 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -124,6 +125,13 @@ func tell(t *testing.T, cp *controlplane.ControlPlane, c client.Client, stories 
 
 // in is the same tenant for a subtest.
 func (u *tenant) in(t *testing.T) *tenant { return &tenant{t, u.cp, u.c, u.ns} }
+
+func (u *tenant) kubernetesIsAtLeast(release string) bool {
+	u.Helper()
+	server, err := u.cp.Version()
+	require.NoError(u, err)
+	return version.MustParseGeneric(server).AtLeast(version.MustParseGeneric(release))
+}
 
 func (u *tenant) try(stdin string, args ...string) (string, error) {
 	path, err := u.cp.Binary("kubectl")
