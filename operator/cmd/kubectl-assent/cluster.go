@@ -64,7 +64,7 @@ func (c *cluster) connect() (connection, error) {
 	kubeconfig := c.kubectl.ToRawKubeConfigLoader()
 	config, err := kubeconfig.ClientConfig()
 	if err != nil {
-		return connection{}, fmt.Errorf("reading the kubeconfig (--kubeconfig, --context): %w", err)
+		return connection{}, fmt.Errorf("reading the kubeconfig (--kubeconfig, --context, --cluster, --user, --as): %w", err)
 	}
 	namespace, _, err := kubeconfig.Namespace()
 	if err != nil {

@@ -21,7 +21,7 @@ var listedFlags = map[string]string{
 	"kubeconfig": "kubeconfig file (default: as kubectl)",
 	"context":    "context of the kubeconfig (default: its current one)",
 	"namespace":  "namespace (default: the context's)",
-	"as":         "user to impersonate; kubectl's other flags work too, such as --as-group, --cluster and --user",
+	"as":         "user to impersonate; kubectl's --as-group, --cluster, --user and similar flags work too",
 }
 
 // secretFlags may hold a credential. People paste reports into tickets, so no suggested command repeats them.
@@ -39,11 +39,25 @@ func (p *plugin) addClusterFlags(root *cobra.Command) {
 		f.Usage = usage
 		f.Hidden = !isListed
 	})
-	flags.DurationVar(&p.requestTimeout, "request-timeout", time.Minute, "timeout of one request to the API server; 0 for no limit")
+	p.requestTimeout = time.Minute
+	flags.Var((*timeoutFlag)(&p.requestTimeout), "request-timeout", "timeout of one request to the API server; 0 for no limit")
 	completeFlag(root, "kubeconfig", completeFiles)
 	completeFlag(root, "context", p.completeContexts)
 	completeFlag(root, "namespace", p.completeNames("", namespaces))
 }
+
+// timeoutFlag is a duration. As in kubectl, a number without a unit is seconds.
+type timeoutFlag time.Duration
+
+func (f *timeoutFlag) Set(text string) error {
+	timeout, err := clientcmd.ParseTimeout(text)
+	*f = timeoutFlag(timeout)
+	return err
+}
+
+func (f *timeoutFlag) String() string { return time.Duration(*f).String() }
+
+func (*timeoutFlag) Type() string { return "duration" }
 
 // givenKubectlFlags returns the arguments with which kubectl reaches the same cluster as the same user, apart from the flags in except.
 func givenKubectlFlags(cmd *cobra.Command, except ...string) []string {

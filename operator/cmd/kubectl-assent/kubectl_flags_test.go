@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"k8s.io/utils/clock"
@@ -52,11 +53,21 @@ func TestCommandsRepeatKubectlsFlags(t *testing.T) {
 	require.Equal(t, "kubectl assent why db-1 --tls-server-name=acm -n shop --as-group=a,b --as-group=c --cluster=prod", p.userShell(why).Why("shop", "db-1"))
 }
 
+func TestRequestTimeout(t *testing.T) {
+	for given, want := range map[string]time.Duration{"5": 5 * time.Second, "2m": 2 * time.Minute, "0": 0} {
+		p := &plugin{}
+		require.NoError(t, p.rootCommand().ParseFlags([]string{"--request-timeout", given}))
+		require.Equal(t, want, p.requestTimeout, given)
+	}
+	err := (&plugin{}).rootCommand().ParseFlags([]string{"--request-timeout", "soon"})
+	require.ErrorContains(t, err, "--request-timeout")
+}
+
 func TestAMissingKubeconfigIsNamed(t *testing.T) {
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "missing"))
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	p := &plugin{}
 	p.rootCommand()
 	_, err := p.connect()
-	require.ErrorContains(t, err, "reading the kubeconfig (--kubeconfig, --context)")
+	require.ErrorContains(t, err, "reading the kubeconfig (--kubeconfig, --context, --cluster, --user, --as)")
 }
