@@ -45,6 +45,7 @@ func (all reasons) declare(name, metadata string) {
 func reasonCodes(p *page) {
 	p.add("# Reason codes",
 		"Every step that waits or is denied has a reason code. [Troubleshooting](../operate/troubleshooting.md) says how to get such a step moving.\n"+
+			"[Exceptions](exceptions/README.md) has the rare cases, by code.\n"+
 			"A code comes from the operator, the ACM, a [check](checks.md) of the library, or a shipped bundle. Your own rules may add more.",
 		"A `defer` rule makes the step wait. A `deny` rule refuses it until something changes. A `warn` rule holds nothing.",
 		"A rule [declares](../policies/add-a-rule.md#say-what-a-reason-means) how its reason ends, what ignoring it costs, and the setting under `checks` that accepts just this reason.")

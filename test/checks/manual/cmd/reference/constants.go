@@ -83,7 +83,8 @@ func status(p *page) {
 
 func labels(p *page) {
 	p.add("# Labels and annotations",
-		"Pod annotations for collectors, such as `assent.dev/etcd-port`, are listed [with each collector](facts.md#what-each-collector-knows).",
+		"Pod annotations for collectors, such as `assent.dev/etcd-port`, are listed [with each collector](facts.md#what-each-collector-knows).\n"+
+			"[Collectors](collectors.md) has `assent.dev/http-port` and `assent.dev/prometheus-port`.",
 		"## Options of a guarded workload",
 		"Each of these annotations on a guarded workload sets a [field](crds.md#listatefulset) of its stand-in.")
 	p.table("annotation", "field", "values")
@@ -114,6 +115,18 @@ func labels(p *page) {
 
 // otherKeys are declared outside the API's package, each in its file.
 var otherKeys = []struct{ key, file, on, meaning string }{
+	{
+		"agent.assent.dev/for", "bundles/etcd/.manifest",
+		"Pod", "This label says that an agent runs in the pod, so the policy leaves the pod's needs to that agent.",
+	},
+	{
+		"assent.dev/approval", "config/guards/approvals.yaml",
+		"ConfigMap", "This label makes it a person's approval. An admission policy checks that it names its author.",
+	},
+	{
+		"assent.dev/galera-bootstrap", "acm/internal/systems/galera/agent/doc.go",
+		"Pod", "This annotation lets Galera's agent start the cluster from that pod's position, although a member is lost.",
+	},
 	{
 		"assent.dev/stays", "config/crd/kustomization.yaml",
 		"Assent's manifests", "This label marks what an uninstall leaves in place.",
