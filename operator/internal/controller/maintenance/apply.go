@@ -65,7 +65,6 @@ func (c *Controller) writeRequests(ctx context.Context, index *v1alpha1.PodIndex
 	if err := c.deps.Writer.Patch(ctx, next, patch, fieldOwner); err != nil {
 		return fmt.Errorf("writing the maintenance requests of pod index %s: %w", index.Name, err)
 	}
-	c.written.Note(next)
 	return nil
 }
 

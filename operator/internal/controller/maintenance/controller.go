@@ -50,14 +50,10 @@ type Controller struct {
 	Options
 	// selectsByField is true under a manager. A simulated API server has no field selectors.
 	selectsByField bool
-	// written has the PodIndexes whose last write the cache may lack. A write on the cached version would meet a conflict.
-	written *kube.Written[*v1alpha1.PodIndex]
 }
 
 // New creates the controller. Every field of deps is needed but Session and Approvals.
-func New(deps kube.Deps, o Options) *Controller {
-	return &Controller{deps: deps, Options: o, written: kube.NewWritten[*v1alpha1.PodIndex](deps.Clock)}
-}
+func New(deps kube.Deps, o Options) *Controller { return &Controller{deps: deps, Options: o} }
 
 // Reconcile updates a block's maintenance requests, or a Node's answer. A key with a namespace names a block.
 func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {

@@ -85,19 +85,6 @@ func TestTemporaryMaintenanceFromTheMarkToTheReturn(t *testing.T) {
 	require.Empty(t, w.faults.Writes, "all is said")
 }
 
-func TestALaggingCacheCausesNoSecondWrite(t *testing.T) {
-	w := three(t)
-	w.mark("n1", nodestate.Temporary)
-	w.restart(w.freeze(&v1alpha1.PodIndexList{}), Options{Nodes: true})
-	w.reconcile()
-	w.reconcile()
-	require.Equal(t, []string{"patch PodIndex db-0"}, w.faults.Writes)
-
-	w.unmark("n1")
-	w.reconcile()
-	require.Empty(t, w.requests(0), "the next change builds on the last write")
-}
-
 func TestTheRequestsSurviveEdits(t *testing.T) {
 	w := three(t)
 	w.mark("n1", nodestate.Temporary)

@@ -24,10 +24,8 @@ func (c *Controller) readBlock(ctx context.Context, key types.NamespacedName) (p
 	b := plan.Block{Index: &v1alpha1.PodIndex{}, Pods: map[string]*corev1.Pod{}, Nodes: map[string]*corev1.Node{},
 		Revisions: map[string]*v1alpha1.Revision{}, Drainers: c.Drainers, Now: c.deps.Clock.Now()}
 	if found, err := kube.Get(ctx, c.deps.Cached, key, b.Index, kube.Shared); err != nil || !found {
-		c.written.Forget(key)
 		return b, false, err
 	}
-	b.Index, _ = c.written.Latest(b.Index)
 	owner := metav1.GetControllerOf(b.Index)
 	if b.Index.DeletionTimestamp != nil || owner == nil {
 		return b, false, nil
