@@ -80,8 +80,8 @@ func TestSlowPodsAreConfirmedByAnEchoAndNotByAList(t *testing.T) {
 	require.Equal(t, 3, cost["echoes"])
 }
 
-// withoutRestingBlocks is large, but every reconcile reads all pods, as during the drain of a zone.
-func withoutRestingBlocks(t *testing.T) *driven {
+// withoutIdleBlocks is large, but every reconcile reads all pods, as during the drain of a zone.
+func withoutIdleBlocks(t *testing.T) *driven {
 	t.Helper()
 	t.Parallel()
 	d := newDriven(t, 2*v1alpha1.BlockSize)
@@ -90,8 +90,8 @@ func withoutRestingBlocks(t *testing.T) *driven {
 	return d
 }
 
-func TestAnEchoSparesTheListWhereNoBlockRests(t *testing.T) {
-	d := withoutRestingBlocks(t)
+func TestAnEchoSparesTheListWhereNoBlockIsIdle(t *testing.T) {
+	d := withoutIdleBlocks(t)
 	cost := d.counting(func() {
 		d.pass(10 * time.Second)
 		d.update(1)
@@ -100,8 +100,8 @@ func TestAnEchoSparesTheListWhereNoBlockRests(t *testing.T) {
 	require.Equal(t, 1, cost["echoes"])
 }
 
-func TestAWatchThatIsStuckDoesNotHideAFailedPodWhereNoBlockRests(t *testing.T) {
-	d := withoutRestingBlocks(t)
+func TestAWatchThatIsStuckDoesNotHideAFailedPodWhereNoBlockIsIdle(t *testing.T) {
+	d := withoutIdleBlocks(t)
 	d.pass(5 * time.Second)
 	d.stuck = true
 	d.setReady("db-3", corev1.ConditionFalse)
