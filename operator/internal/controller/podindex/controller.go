@@ -28,7 +28,7 @@ const (
 	takenRetry = time.Second
 	// scaleInRetry is when to check again whether another block's scale-in has ended.
 	scaleInRetry = time.Second
-	// busyRetry is when to check again whether another block's live reconcile has ended.
+	// busyRetry is when to check again whether a block may lock its set.
 	busyRetry = 200 * time.Millisecond
 	// workers serve different blocks: a reconcile with live reads mostly waits.
 	workers = 8
@@ -46,7 +46,7 @@ type Controller struct {
 	limiter *kube.RateLimiter
 	// created only saves live reads of a block. Losing it never leads to a second Operation.
 	created *kube.Written[*v1alpha1.Operation]
-	// reserving holds the sets of which a block is being reconciled on live reads.
+	// reserving holds the sets of which a block is being reconciled on live reads of the whole set.
 	reserving sync.Map
 }
 
@@ -77,15 +77,21 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	p := plan.Make(in)
 	cacheLacksCreated := len(in.Operations) > cached
 	if len(p.Reserved)+len(p.Expired)+len(p.Ownerless)+len(p.Missing) > 0 {
-		// Two blocks of a set must not reserve a scale-in at the same time.
-		set := req.Namespace + "/" + in.Index.Spec.Set
-		if _, busy := c.reserving.LoadOrStore(set, true); busy {
-			return reconcile.Result{RequeueAfter: busyRetry}, nil
+		// Two blocks of a set must not reserve a scale-in at the same time. A block that depends on no other need not wait.
+		locksSet := plan.NeedsWholeSet(in)
+		if locksSet {
+			set := req.Namespace + "/" + in.Index.Spec.Set
+			if _, busy := c.reserving.LoadOrStore(set, true); busy {
+				return reconcile.Result{RequeueAfter: busyRetry}, nil
+			}
+			defer c.reserving.Delete(set)
 		}
-		defer c.reserving.Delete(set)
 		in, ok, err = c.readInput(ctx, c.deps.Live, req.NamespacedName)
 		if err != nil || !ok {
 			return reconcile.Result{}, err
+		}
+		if plan.NeedsWholeSet(in) && !locksSet { // the cache is behind
+			return reconcile.Result{RequeueAfter: busyRetry}, nil
 		}
 		p = plan.Make(in)
 	}
