@@ -159,7 +159,7 @@ func (c *Controller) readNodeView(ctx context.Context, r client.Reader, onNode c
 	view := plan.NodeView{Node: n, Now: c.deps.Clock.Now()}
 	pods := &corev1.PodList{}
 	ops := &v1alpha1.OperationList{}
-	if err := kube.ListIn(ctx, r, c.Namespaces, pods, onNode, client.HasLabels{v1alpha1.LabelSet}); err != nil {
+	if err := kube.ListIn(ctx, r, c.Namespaces, pods, onNode, client.HasLabels{v1alpha1.LabelSet}, kube.Shared); err != nil {
 		return view, fmt.Errorf("listing the pods on node %s: %w", n.Name, err)
 	}
 	for i := range pods.Items {
@@ -191,7 +191,10 @@ func isManagedPod(ctx context.Context, r client.Reader, pod *corev1.Pod) (bool, 
 	reads := &kube.Reads{From: r, Namespace: pod.Namespace}
 	name := pod.Labels[v1alpha1.LabelSet]
 	set := &v1alpha1.LiStatefulSet{}
-	found := reads.Get(ctx, pod.Name, &v1alpha1.StatefulPod{})
+	found, err := kube.Get(ctx, r, client.ObjectKeyFromObject(pod), &v1alpha1.StatefulPod{}, kube.Shared)
+	if err != nil {
+		return false, err
+	}
 	if !found && name != "" {
 		found = reads.Get(ctx, name, set) && workload.FactsOf(set).Guard.Mode != guarding.Suspended
 	}
