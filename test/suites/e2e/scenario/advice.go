@@ -179,6 +179,10 @@ func (r *Run) undoesBadRelease(ctx context.Context) error {
 
 func (r *Run) fixesDrainedPod(ctx context.Context) error {
 	r.outage = true
+	// If etcd-0 led, its drain would take a handover, and the rollout another.
+	if err := r.appointEtcdLeader(ctx, "etcd-1"); err != nil {
+		return err
+	}
 	before, err := r.members(ctx)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -32,4 +33,27 @@ func enableAuthentication(ctx context.Context, members []string) error {
 	}
 	_, err = etcd.AuthEnable(ctx)
 	return err
+}
+
+// appointEtcdLeader moves leadership to the pod, as an administrator would. Which member wins the first election is chance.
+func (r *Run) appointEtcdLeader(ctx context.Context, pod string) error {
+	return until(ctx, pod+" to lead", func(ctx context.Context) error {
+		leader := r.leader()
+		if leader == pod {
+			return nil
+		}
+		addresses := r.rec.Addresses(r.app.Port)
+		// Only the leader takes the request.
+		etcd, err := clientv3.New(clientv3.Config{Endpoints: []string{addresses[leader]}, Username: "root", Password: password, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+		if err != nil {
+			return err
+		}
+		defer func() { _ = etcd.Close() }() // it did its work, or not
+		successor, err := etcd.Status(ctx, addresses[pod])
+		if err != nil {
+			return err
+		}
+		_, err = etcd.MoveLeader(ctx, successor.Header.MemberId)
+		return errors.Join(fmt.Errorf("%s leads", leader), err)
+	})
 }
