@@ -55,18 +55,25 @@ type driven struct {
 
 type job struct {
 	link int
-	name string
+	key  types.NamespacedName
 }
 
 func newDriven(t testing.TB, pods int32) *driven {
 	t.Helper()
-	d := &driven{scale: newScale(t, pods), acm: &scripted{epoch: 1}, due: map[job]time.Time{}, costs: map[string]int{}}
+	return drive(t, newScale(t, pods), false)
+}
+
+// drive starts the controllers. With seesNodes, they read the Nodes too.
+func drive(t testing.TB, s *scale, seesNodes bool) *driven {
+	t.Helper()
+	d := &driven{scale: s, acm: &scripted{epoch: 1}, due: map[job]time.Time{}, costs: map[string]int{}}
 	d.acm.evaluate = d.highestFirst()
 	d.cache = &indexed{stores: map[string]toolscache.Indexer{}, costs: d.costs}
 	view, err := kube.NewView(t.Context(), d.cache)
 	require.NoError(t, err)
 	d.chain, err = New(Options{
-		Cached: view, Live: livePods{d.Client, d.costs}, Writer: d.Client, Clock: d.clock, Session: "driven", Term: 1, Asker: d.acm, Timeout: 2 * time.Second,
+		Cached: view, Live: &livePods{d.Client, d.costs}, Writer: d.Client, Clock: d.clock, Session: "driven", Term: 1, Asker: d.acm, Timeout: 2 * time.Second,
+		Nodes: seesNodes,
 	})
 	require.NoError(t, err)
 	for _, o := range d.server.NewCache().All() {
@@ -171,7 +178,7 @@ func (d *driven) next() {
 	}
 	if d.acm.pending != nil {
 		d.acm.deliver()
-		d.due[job{slices.IndexFunc(d.chain, func(l Link) bool { return l.Name == "operation" }), scaled.Name}] = d.clock.Now()
+		d.due[job{slices.IndexFunc(d.chain, func(l Link) bool { return l.Name == "operation" }), scaled}] = d.clock.Now()
 		return
 	}
 	var jobs []job
@@ -183,7 +190,7 @@ func (d *driven) next() {
 	slices.SortFunc(jobs, func(a, b job) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	for _, j := range jobs {
 		delete(d.due, j)
-		result, err := d.chain[j.link].Reconcile(d.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: scaled.Namespace, Name: j.name}})
+		result, err := d.chain[j.link].Reconcile(d.Context(), reconcile.Request{NamespacedName: j.key})
 		require.NoError(d, err)
 		if result.RequeueAfter > 0 {
 			d.due[j] = d.clock.Now().Add(result.RequeueAfter)
@@ -228,8 +235,8 @@ func (d *driven) deliver(c apiserver.Change) {
 			at = at.Add(time.Second)
 		}
 		for _, r := range link.Requests(c.Object) {
-			if old, planned := d.due[job{n, r.Name}]; !planned || at.Before(old) {
-				d.due[job{n, r.Name}] = at
+			if old, planned := d.due[job{n, r.NamespacedName}]; !planned || at.Before(old) {
+				d.due[job{n, r.NamespacedName}] = at
 			}
 		}
 	}
@@ -255,7 +262,7 @@ func (c *indexed) IndexField(_ context.Context, o client.Object, field string, o
 }
 
 func (c *indexed) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
-	o, found, err := c.store(into).GetByKey(key.String())
+	o, found, err := c.store(into).GetByKey(toolscache.NamespacedNameAsObjectName(key).String())
 	if err != nil || !found {
 		return apierrors.NewNotFound(schema.GroupResource{}, key.Name)
 	}

@@ -42,11 +42,12 @@ func withinCaps(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 
 func TestALookWithoutTheBlocksAtRestPlansWhatAWholeOneDoes(t *testing.T) {
 	t.Parallel()
-	var sets, applications, backlogs int
+	var sets, applications, backlogs, parts int
 	for seed := range uint64(12) {
 		t.Logf("seed %d", seed)
 		w, random := newSmallWorld(t), rand.New(rand.NewPCG(seed, 1))
 		w.acm.evaluate = withinCaps
+		w.spreads = true
 		w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(8).Image("app:1").Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 			s.Ordinals = &v1alpha1.Ordinals{Start: v1alpha1.BlockSize - 2 - int32(seed%4)}
 			s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
@@ -64,9 +65,10 @@ func TestALookWithoutTheBlocksAtRestPlansWhatAWholeOneDoes(t *testing.T) {
 			sets += w.compareSetPlans(at)
 			left, backlog := w.compareOperationPlans(at)
 			applications, backlogs = applications+left, backlogs+backlog
+			parts += w.comparePlansWithParts(at)
 		}
 	}
-	require.Greater(t, min(sets, applications, backlogs), 30, "blocks have to rest: %d, %d, %d", sets, applications, backlogs)
+	require.Greater(t, min(sets, applications, backlogs, parts), 30, "blocks have to rest: %d, %d, %d, %d", sets, applications, backlogs, parts)
 }
 
 func (w *world) whim(random *rand.Rand) {
@@ -122,13 +124,17 @@ func (w *world) compareSetPlans(at string) int {
 	return len(whole.IdleBlocks)
 }
 
-// compareOperationPlans returns how many blocks were left out, and how many steps.
-func (w *world) compareOperationPlans(at string) (blocks, steps int) {
-	in := operation.Input{
+func (w *world) operationInput() operation.Input {
+	return operation.Input{
 		Application: types.NamespacedName{Namespace: w.ns, Name: "db"}, Sets: all(w, &v1alpha1.LiStatefulSetList{}).Items,
 		Indexes: all(w, &v1alpha1.PodIndexList{}).Items, Operations: w.operations(), StatefulPods: w.statefulPods(),
 		Pods: all(w, &corev1.PodList{}).Items, Session: w.session, Now: w.clock.Now(),
 	}
+}
+
+// compareOperationPlans returns how many blocks were left out, and how many steps.
+func (w *world) compareOperationPlans(at string) (blocks, steps int) {
+	in := w.operationInput()
 	whole := operation.Make(in)
 	if len(whole.Idle) == 0 {
 		return 0, 0
@@ -136,6 +142,34 @@ func (w *world) compareOperationPlans(at string) (blocks, steps int) {
 	in.Idle = slices.Collect(maps.Values(whole.Idle))
 	in.Indexes, in.Operations = awake(in.Indexes, whole.Idle), awake(in.Operations, whole.Idle)
 	in.StatefulPods, in.Pods = awake(in.StatefulPods, whole.Idle), awake(in.Pods, whole.Idle)
+	return len(whole.Idle), w.requireSamePlan(whole, in, at)
+}
+
+// comparePlansWithParts returns of how many busy blocks the idle pods were left out.
+func (w *world) comparePlansWithParts(at string) int {
+	in := w.operationInput()
+	whole := operation.Make(in)
+	if len(whole.IdleParts) == 0 {
+		return 0
+	}
+	in.Idle = slices.Collect(maps.Values(whole.IdleParts))
+	in.StatefulPods = busyPods(in.StatefulPods, whole.IdleParts)
+	in.Pods = busyPods(in.Pods, whole.IdleParts)
+	require.Empty(w, operation.OutdatedBlocks(in), at)
+	w.requireSamePlan(whole, in, at)
+	return len(whole.IdleParts)
+}
+
+// busyPods drops the pods that the parts summarize.
+func busyPods[T any, P kube.Object[T]](list []T, parts map[string]*operation.Block) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(o T) bool {
+		part := parts[kube.BlockOf(P(&o))]
+		return part != nil && !part.BusyPods().Has(P(&o).GetName())
+	})
+}
+
+// requireSamePlan plans for an input with summaries, and returns how many steps its request omits.
+func (w *world) requireSamePlan(whole operation.Plan, in operation.Input, at string) (steps int) {
 	part := operation.Make(in)
 
 	want, got := whole.Request.State, part.Request.State
@@ -153,7 +187,7 @@ func (w *world) compareOperationPlans(at string) (blocks, steps int) {
 	require.Subset(w, whole.About, part.About, at)
 	part.Request, part.LastDecisions, part.About = whole.Request, whole.LastDecisions, whole.About
 	require.Equal(w, whole, part, at)
-	return len(whole.Idle), steps
+	return steps
 }
 
 // stepsOf are the pods of a request's instances and of its backlog.

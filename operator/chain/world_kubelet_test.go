@@ -8,6 +8,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 // kubelet binds pods, makes them ready unless their image is bad, and finishes terminations that are not held.
@@ -36,10 +38,14 @@ func (w *world) kubelet() {
 
 // bind puts a pod on a node as the scheduler does; the API server in memory takes an update for it.
 func (w *world) bind(p *corev1.Pod) {
-	binding := &corev1.Binding{Target: corev1.ObjectReference{Kind: "Node", Name: "n1"}}
+	node := "n1"
+	if index, _ := v1alpha1.IndexOf(p.Labels); w.spreads && index%2 == 0 {
+		node = "n2"
+	}
+	binding := &corev1.Binding{Target: corev1.ObjectReference{Kind: "Node", Name: node}}
 	err := w.SubResource("binding").Create(w.Context(), p, binding)
 	if apierrors.IsMethodNotSupported(err) {
-		p.Spec.NodeName = "n1"
+		p.Spec.NodeName = node
 		err = w.Update(w.Context(), p)
 	}
 	require.NoError(w, err)

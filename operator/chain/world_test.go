@@ -60,6 +60,8 @@ type world struct {
 	// created are the objects that the operator created, and refusedCreates the errors of its other creates, by type and name.
 	created        []string
 	refusedCreates map[string]error
+	// spreads puts the pods on two nodes.
+	spreads bool
 	// reads counts the live reads by type.
 	reads map[string]int
 }

@@ -65,7 +65,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 	state.pods.Store(int64(max(in.StatefulPodCount(), workload.Replicas(in.Set))))
 	p := plan.Make(in)
-	state.blocks.Keep(selection, p.IdleBlocks)
+	state.blocks.Keep(selection, p.IdleBlocks, nil)
 	if needsLiveReads(p) { // the live read includes the idle blocks
 		in, _, ok, err = c.readInput(ctx, c.deps.Live, c.deps.Parallel, req.NamespacedName, &kube.Blocks[*plan.Block]{})
 		if err != nil || !ok {

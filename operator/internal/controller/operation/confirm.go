@@ -46,6 +46,8 @@ func (c *Controller) confirmInput(ctx context.Context, in *plan.Input, grants []
 	in.Sets = sets
 	sameBlocks, err := c.confirmBlocks(ctx, in)
 	switch {
+	case err == nil && len(plan.OutdatedBlocks(*in)) > 0:
+		return false, errReadAll
 	case err != nil, c.podCacheIsFresh(in, app):
 		app.echoSentAt = time.Time{}
 		return sameSets && sameBlocks, err

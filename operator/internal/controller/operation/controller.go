@@ -254,8 +254,13 @@ func (c *Controller) readAndPlan(ctx context.Context, name types.NamespacedName,
 	mayRequest := p.Open || app.requestState.Wanted || app.requestState.Number > 0
 	if mayRequest && !app.acceptsOmitted { // the next request must cover all blocks
 		p.Idle = nil
+		p.IdleParts = nil
 	}
-	app.blocks.Keep(selection, p.Idle)
+	parts := map[string]kube.IdlePart[*plan.Block]{}
+	for block, part := range p.IdleParts {
+		parts[block] = kube.IdlePart[*plan.Block]{Summary: part, BusyPods: part.BusyPods()}
+	}
+	app.blocks.Keep(selection, p.Idle, parts)
 	return in, p, nil
 }
 

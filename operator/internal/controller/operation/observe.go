@@ -45,6 +45,10 @@ func (c *Controller) readInput(ctx context.Context, name types.NamespacedName, a
 	if err != nil {
 		return in, selection, err
 	}
+	if outdated := plan.OutdatedBlocks(in); len(outdated) > 0 {
+		app.blocks.WakePods(outdated...)
+		return c.readInput(ctx, name, app)
+	}
 	if !app.wasReadLive { // after WithOwn, which drops each noted object that its list already has
 		noteNewer(c.deps.StatefulPods, in.StatefulPods, cached.StatefulPods)
 		noteNewer(c.operationsWritten, in.Operations, cached.Operations)
@@ -67,7 +71,7 @@ func noteNewer[T any, P kube.Object[T]](w *kube.Written[P], live, cached []T) {
 	}
 }
 
-// readCached lists an application from the cache, without the idle blocks.
+// readCached lists an application from the cache, without what is idle.
 func (c *Controller) readCached(ctx context.Context, name types.NamespacedName, app *application) (plan.Input, kube.Selection[*plan.Block], error) {
 	in := plan.Input{
 		Application: name, Session: c.deps.Session.ID, Term: c.deps.Session.Term, Age: c.deps.Session.Age(),
@@ -79,9 +83,37 @@ func (c *Controller) readCached(ctx context.Context, name types.NamespacedName, 
 	if reads.Err != nil {
 		return in, selection, reads.Err
 	}
+	lost, err := c.anyOnLostNode(ctx, selection.Idle)
+	if err != nil {
+		return in, selection, err
+	}
+	if lost {
+		app.blocks.WakeAll()
+		selection = app.blocks.Select(plan.Basis(in.Sets))
+	}
 	in.Idle = selection.Idle
-	err := listApplication(ctx, selection.Within(c.deps.Cached), 1, &in)
+	err = listApplication(ctx, selection.Within(c.deps.Cached), 1, &in)
 	return in, selection, err
+}
+
+// anyOnLostNode reports whether an idle pod is on a lost node. Its Pod stays Ready for a while, so no watch wakes its block.
+func (c *Controller) anyOnLostNode(ctx context.Context, idle []*plan.Block) (bool, error) {
+	if !c.deps.Nodes {
+		return false, nil
+	}
+	checked := map[string]bool{"": true}
+	for _, b := range idle {
+		for node := range b.Nodes() {
+			if checked[node] {
+				continue
+			}
+			checked[node] = true
+			if lost, err := isLostNode(ctx, c.deps.Cached, node); lost || err != nil {
+				return lost, err
+			}
+		}
+	}
+	return false, nil
 }
 
 // readLive reads again from the API server. It has no index of an application's sets, so those are read by name.

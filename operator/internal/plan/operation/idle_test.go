@@ -17,11 +17,22 @@ import (
 // idleBlockWith is the idle block of a set with one pod, in that block.
 func idleBlockWith(t *testing.T, number int32, change func(*v1alpha1.StatefulPod)) *Block {
 	t.Helper()
+	w := oneIdlePodIn(number)
+	change(&w.StatefulPods[0])
+	return w.onlyIdleBlock(t)
+}
+
+// oneIdlePodIn is a set with one pod, in the block of that number.
+func oneIdlePodIn(number int32) *store {
 	index := number * v1alpha1.BlockSize
 	w := app().set("db", 1, "r1").running("db", "r1", index)
 	x := w.index("db")
 	x.Name, x.Spec.Block, x.Spec.Indices[0].Index = v1alpha1.PodIndexName("db", number), number, index
-	change(&w.StatefulPods[0])
+	return w
+}
+
+func (w *store) onlyIdleBlock(t *testing.T) *Block {
+	t.Helper()
 	blocks := slices.Collect(maps.Values(Make(w.Input).Idle))
 	require.Len(t, blocks, 1)
 	return blocks[0]
@@ -32,8 +43,18 @@ func TestIdleBlocks(t *testing.T) {
 		for node, want := range map[string]string{"n1": "db-0 Waiting cap.node_group", "n2": "db-0 Waiting acm.not_asked"} {
 			w := marked(nodestate.Temporary)
 			w.index("db").Spec.Maintenance[0].Emptied, w.statefulPod("db-0").Status.NodeBound = true, true
-			w.Idle = []*Block{idleBlockWith(t, 1, func(s *v1alpha1.StatefulPod) { s.Status.Node, s.Status.NodeBound = node, true })}
+			other := oneIdlePodIn(1)
+			other.Pods[0].Spec.NodeName = node
+			other.StatefulPods[0].Status.Node = node
+			other.StatefulPods[0].Status.NodeBound = true
+			w.Idle = []*Block{other.onlyIdleBlock(t)}
 			op := w.leaveNode(v1alpha1.Disrupt)
+			if len(OutdatedBlocks(w.Input)) > 0 { // the controller then reads the block
+				w.Idle = nil
+				w.Indexes = append(w.Indexes, other.Indexes...)
+				w.StatefulPods = append(w.StatefulPods, other.StatefulPods...)
+				w.Pods = append(w.Pods, other.Pods...)
+			}
 			require.Equal(t, []string{want}, states(w.step(), w, op), node)
 		}
 	})

@@ -74,7 +74,7 @@ type Input struct {
 	Operations   []v1alpha1.Operation
 	StatefulPods []v1alpha1.StatefulPod
 	Pods         []corev1.Pod
-	// Idle are summaries of blocks from an earlier plan with the same Basis. The lists omit the objects of those blocks.
+	// Idle are summaries of blocks from an earlier plan with the same Basis. The lists omit the objects that they summarize.
 	Idle []*Block
 	// WholeUpTo is the Size up to which no block is idle.
 	WholeUpTo int
@@ -162,6 +162,8 @@ type Plan struct {
 	// Woken is true if a block that this reconcile skipped is no longer idle, so that another reconcile is needed.
 	Idle  map[string]*Block
 	Woken bool
+	// IdleParts summarize the idle pods of the other blocks, by the block's name.
+	IdleParts map[string]*Block
 	// Wake is when to reconcile again if nothing happens; zero for never.
 	Wake time.Time
 }

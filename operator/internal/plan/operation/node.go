@@ -123,14 +123,6 @@ func (snap *snapshot) countPodsWaitingForNode() {
 			snap.podsWaitingForNode[g]++
 		}
 	}
-	// The StatefulPods of idle blocks are not in the snapshot. Each such block has its own count for each node.
-	for g := range snap.disruptionGroups {
-		for _, block := range snap.in.Idle {
-			if block.set == g.set {
-				snap.podsWaitingForNode[g] += block.waitsFor[g.node]
-			}
-		}
-	}
 }
 
 // maxSwapsObstacle limits a set's open swaps to spec.swap.maxOpen. Two copies of many pods at once would be too much for a cluster

@@ -154,7 +154,11 @@ func (snap *snapshot) peersOf(s *v1alpha1.StatefulPod) []storage.Member {
 
 // isOnlyMember reports whether no other pod keeps the pod's data, or is wanted in its set. The pod may be nil.
 func (snap *snapshot) isOnlyMember(s *v1alpha1.StatefulPod) bool {
-	return s != nil && len(snap.wanted[s.Spec.Set]) < 2 && len(snap.peersOf(s)) == 0
+	if s == nil {
+		return false
+	}
+	_, idle := snap.idleIndices(s.Spec.Set)
+	return len(snap.wanted[s.Spec.Set])+idle < 2 && len(snap.peersOf(s)) == 0
 }
 
 // allOthersJoinedLater reports whether the stopped pod has peers, and none of them has run beside it.

@@ -27,6 +27,8 @@ type snapshot struct {
 	setNames []string
 	// indexes by name, each of a set above.
 	indexes map[string]*v1alpha1.PodIndex
+	// parts by the name of their block. desired and wanted omit their indices, like those of idle blocks.
+	parts   map[string]*Block
 	desired map[indexKey]v1alpha1.StagedIndex
 	// wanted are the Present indices of each set, ascending.
 	wanted map[string][]int32
@@ -84,7 +86,7 @@ type snapshot struct {
 func newSnapshot(in Input) *snapshot {
 	n := len(in.StatefulPods)
 	snap := &snapshot{
-		in: in, sets: map[string]*v1alpha1.LiStatefulSet{}, indexes: map[string]*v1alpha1.PodIndex{},
+		in: in, sets: map[string]*v1alpha1.LiStatefulSet{}, indexes: map[string]*v1alpha1.PodIndex{}, parts: partsOf(in),
 		desired: make(map[indexKey]v1alpha1.StagedIndex, n), wanted: map[string][]int32{}, ops: map[string]*v1alpha1.Operation{},
 		statefulPods: make(map[string]*v1alpha1.StatefulPod, n), byIndex: make(map[indexKey][]*v1alpha1.StatefulPod, n), foreignNames: map[string]bool{},
 		pods: make(map[string]*corev1.Pod, n), approvals: make(map[string]*approval.Tracked, len(in.Held)),
@@ -103,13 +105,7 @@ func newSnapshot(in Input) *snapshot {
 	for i := range in.Indexes {
 		x := &in.Indexes[i]
 		if uid, ok := uids[x.Spec.Set]; ok && ownedBy(x.OwnerReferences, uid) {
-			snap.indexes[x.Name] = x
-			for _, e := range x.Spec.Indices {
-				snap.desired[indexKey{x.Spec.Set, e.Index}] = e
-				if e.Presence == v1alpha1.Present {
-					snap.wanted[x.Spec.Set] = append(snap.wanted[x.Spec.Set], e.Index)
-				}
-			}
+			snap.joinIndex(x)
 		}
 	}
 	for _, indices := range snap.wanted {
@@ -144,6 +140,22 @@ func (snap *snapshot) joinSets() map[string]types.UID {
 	}
 	slices.Sort(snap.setNames)
 	return uids
+}
+
+// joinIndex notes a PodIndex, and what it desires of the indices that were read.
+func (snap *snapshot) joinIndex(x *v1alpha1.PodIndex) {
+	snap.indexes[x.Name] = x
+	part := snap.parts[x.Name]
+	for i := range x.Spec.Indices {
+		e := &x.Spec.Indices[i]
+		if part.summarizes(e.Index) {
+			continue
+		}
+		snap.desired[indexKey{x.Spec.Set, e.Index}] = *e
+		if e.Presence == v1alpha1.Present {
+			snap.wanted[x.Spec.Set] = append(snap.wanted[x.Spec.Set], e.Index)
+		}
+	}
 }
 
 // joinStatefulPods indexes the StatefulPods that those sets own, and their Pods.
@@ -193,7 +205,7 @@ func (snap *snapshot) joinOperations() {
 		op := &snap.in.Operations[i]
 		if x := snap.indexes[op.Spec.PodIndex]; x != nil && ownedBy(op.OwnerReferences, x.UID) {
 			snap.ops[op.Name] = op
-			if op.Status.CompletedAt == nil || !op.Ended() {
+			if !recordsCompletion(op) {
 				sorted = append(sorted, op)
 			}
 		}
@@ -210,6 +222,11 @@ func (snap *snapshot) joinOperations() {
 		}
 		snap.byOperation[op.Name] = snap.instances[len(snap.instances)-len(all):]
 	}
+}
+
+// recordsCompletion reports whether the Operation's status says that all its steps have ended for good.
+func recordsCompletion(op *v1alpha1.Operation) bool {
+	return op.Status.CompletedAt != nil && op.Ended()
 }
 
 // joinInstance fills in the Operation's nth instance.

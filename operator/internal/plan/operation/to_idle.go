@@ -10,19 +10,21 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/approval"
-	"assent.dev/assent/operator/internal/model/draining"
 	"assent.dev/assent/operator/internal/model/indexrange"
 	"assent.dev/assent/operator/internal/model/spodstate"
 	"assent.dev/assent/operator/internal/model/storage"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// Block summarizes an idle block, so that a reconcile need not read it. Its pods are available, and nothing is to be written there.
+// Block summarizes an idle block, so that a reconcile need not read it. Its pods are available, none is on a node that pods are leaving,
+// and nothing is to be written there.
 // Its only live steps are updates that wait for a cap or a pause. A Block is immutable.
 type Block struct {
 	name, set string
@@ -33,12 +35,12 @@ type Block struct {
 	// newest is the Pod that changed last. digest is a hash of the UIDs of all its Pods.
 	newest *acmv1.PodVersion
 	digest uint64
-	// sample is one of its pods, which stands for all when another pod needs a copy of its data.
+	// sample is its oldest member, which stands for all when another pod needs a copy of its data.
 	sample storage.Member
 	// takenDown is its part of the history, ascending.
 	takenDown []int64
-	// waitsFor counts, by node, the pods that can run on no other node.
-	waitsFor map[string]int32
+	// nodes are those of its pods.
+	nodes sets.Set[string]
 	// operations are the block's live Operations. waiting counts their steps that wait, for a cap or a pause.
 	operations []*acmv1.OperationSummary
 	waiting    int
@@ -46,13 +48,18 @@ type Block struct {
 	backlog *acmv1.Backlog
 	queued  int
 	since   time.Time
+	// busyPods are the block's pods that a part does not summarize.
+	busyPods sets.Set[string]
 }
 
+// Nodes returns the nodes of the Block's pods. It is outdated if one of them is lost, although no Pod shows that yet.
+func (b *Block) Nodes() sets.Set[string] { return b.nodes }
+
 // Basis returns a fingerprint of what Blocks depend on besides their own objects.
-func Basis(sets []v1alpha1.LiStatefulSet) string {
-	parts := make([]string, len(sets))
-	for i := range sets {
-		s := &sets[i]
+func Basis(all []v1alpha1.LiStatefulSet) string {
+	parts := make([]string, len(all))
+	for i := range all {
+		s := &all[i]
 		parts[i] = fmt.Sprint(s.UID, " ", s.Generation, s.DeletionTimestamp != nil, s.Annotations[v1alpha1.AnnotationBreakGlass])
 		for key, request := range s.Annotations {
 			if strings.HasPrefix(key, v1alpha1.AnnotationRebuildPrefix) {
@@ -114,21 +121,31 @@ func (snap *snapshot) planIdleBlocks(p *Plan) {
 		return
 	}
 	p.Idle = make(map[string]*Block, len(snap.in.Idle))
+	p.IdleParts = map[string]*Block{}
 	for _, b := range snap.in.Idle {
-		p.Idle[b.name] = b
+		if !b.isPart() {
+			p.Idle[b.name] = b
+		}
 	}
-	busy := snap.busyBlocks(p)
+	busyIndices := snap.busyIndices(p)
+	busy := busyBlocks(p, busyIndices)
 	live := map[string][]*instance{}
 	for _, i := range snap.instances {
 		live[i.op.Spec.PodIndex] = append(live[i.op.Spec.PodIndex], i)
 	}
 	for name, x := range snap.indexes {
-		if busy[name] || len(x.Spec.Maintenance) > 0 {
-			continue
-		}
-		b := &Block{name: name, set: x.Spec.Set, number: x.Spec.Block, waitsFor: map[string]int32{}}
-		if snap.summarizeIdleSteps(b, live[name]) && snap.summarizeIdlePods(b, x) {
+		b := &Block{name: name, set: x.Spec.Set, number: x.Spec.Block}
+		isIdle := !busy[name] && len(x.Spec.Maintenance) == 0 && snap.summarizeIdleSteps(b, live[name]) && snap.summarizeIdlePods(b, x)
+		switch part := snap.parts[name]; {
+		case isIdle && part == nil:
 			p.Idle[name] = b
+		case isIdle: // the next reconcile reads the block whole, to summarize all of it
+		case part != nil:
+			p.IdleParts[name] = part
+		default:
+			if newPart := snap.summarizeIdlePart(x, live[name], busyIndices); newPart != nil {
+				p.IdleParts[name] = newPart
+			}
 		}
 	}
 	for _, set := range snap.setNames {
@@ -136,30 +153,77 @@ func (snap *snapshot) planIdleBlocks(p *Plan) {
 	}
 }
 
-// busyBlocks returns the blocks that cannot be idle: those with a planned write, an unused approval, or an index that is unwanted,
-// swapped, granted or rebuilt.
-func (snap *snapshot) busyBlocks(p *Plan) map[string]bool {
+// busyBlocks returns the blocks that cannot be idle: those with a status to write, or with a busy index.
+func busyBlocks(p *Plan, busyIndices map[indexKey]bool) map[string]bool {
 	busy := map[string]bool{}
-	markBusy := func(set string, index int32) {
-		busy[v1alpha1.PodIndexName(set, index/v1alpha1.BlockSize)] = true
-	}
 	for i := range p.Statuses {
 		busy[p.Statuses[i].Operation.Spec.PodIndex] = true
 	}
+	for key := range busyIndices {
+		busy[v1alpha1.PodIndexName(key.set, key.index/v1alpha1.BlockSize)] = true
+	}
+	return busy
+}
+
+// busyIndices returns the indices with a planned write or an unused approval, those that are unwanted, swapped, granted or rebuilt, and
+// those on a node that pods are leaving.
+func (snap *snapshot) busyIndices(p *Plan) map[indexKey]bool {
+	busy := map[indexKey]bool{}
 	for _, a := range p.Adjustments {
-		markBusy(a.StatefulPod.Spec.Set, a.StatefulPod.Spec.Index)
+		busy[indexKey{a.StatefulPod.Spec.Set, a.StatefulPod.Spec.Index}] = true
 	}
 	for i := range snap.in.Held {
 		if tracked := &snap.in.Held[i]; tracked.Phase != approval.Acted {
-			markBusy(tracked.Set, tracked.Index)
+			busy[indexKey{tracked.Set, tracked.Index}] = true
 		}
 	}
+	leftNodes := nodesBeingLeft(snap.in)
 	for key, list := range snap.byIndex {
-		if len(list) > 1 || snap.desired[key].Presence != v1alpha1.Present || spodstate.HasOpenGrant(list[0]) || spodstate.ActiveRebuild(list[0]) != nil {
-			markBusy(key.set, key.index)
+		s := list[0]
+		changes := len(list) > 1 || snap.desired[key].Presence != v1alpha1.Present || spodstate.HasOpenGrant(s) || spodstate.ActiveRebuild(s) != nil
+		pod := snap.pods[s.Name]
+		if changes || (pod != nil && leftNodes.Has(pod.Spec.NodeName)) {
+			busy[key] = true
 		}
 	}
 	return busy
+}
+
+// nodesBeingLeft names the nodes with a turn, a maintenance request or an open Operation. A step depends on all of its application's pods
+// on such a node, also on those that nobody has evicted yet.
+func nodesBeingLeft(in Input) sets.Set[string] {
+	nodes := sets.New[string]()
+	for i := range in.Nodes {
+		if metav1.HasAnnotation(in.Nodes[i].ObjectMeta, v1alpha1.AnnotationTurn) {
+			nodes.Insert(in.Nodes[i].Name)
+		}
+	}
+	for i := range in.Indexes {
+		for _, request := range in.Indexes[i].Spec.Maintenance {
+			nodes.Insert(request.Node)
+		}
+	}
+	for i := range in.Operations {
+		if op := &in.Operations[i]; !recordsCompletion(op) {
+			nodes.Insert(op.Spec.Target.Node)
+		}
+	}
+	return nodes.Delete("")
+}
+
+// OutdatedBlocks names the blocks whose summary has a pod that the rest of the input now concerns. Make must not get such an input.
+func OutdatedBlocks(in Input) []string {
+	if len(in.Idle) == 0 {
+		return nil
+	}
+	outdated := outdatedParts(in)
+	leftNodes := sets.List(nodesBeingLeft(in))
+	for _, b := range in.Idle {
+		if b.nodes.HasAny(leftNodes...) {
+			outdated.Insert(b.name)
+		}
+	}
+	return sets.List(outdated)
 }
 
 // summarizeIdleSteps adds the instances of the block's open Operations to b, and reports whether they are all idle.
@@ -201,40 +265,56 @@ func (snap *snapshot) summarizeIdleSteps(b *Block, list []*instance) bool {
 	return true
 }
 
-// summarizeIdlePods adds the block's pods to b, and reports whether they are all idle.
+// summarizeIdlePods adds the block's pods that were read to b, and reports whether they are all idle.
 func (snap *snapshot) summarizeIdlePods(b *Block, x *v1alpha1.PodIndex) bool {
-	var wanted []int32
+	var idle []*v1alpha1.StatefulPod
+	part := snap.parts[x.Name]
 	for _, e := range x.Spec.Indices {
-		if e.Presence != v1alpha1.Present {
+		if e.Presence != v1alpha1.Present || part.summarizes(e.Index) {
 			continue
 		}
 		list := snap.byIndex[indexKey{b.set, e.Index}]
 		if len(list) != 1 || !snap.podIsIdle(list[0]) {
 			return false
 		}
-		wanted = append(wanted, e.Index)
+		idle = append(idle, list[0])
 	}
-	b.wanted = indexrange.Of(wanted)
-	b.pods = len(wanted)
+	snap.summarizePods(b, idle)
+	return true
+}
+
+// summarizePods adds idle pods to b, in the order of their indices.
+func (snap *snapshot) summarizePods(b *Block, idle []*v1alpha1.StatefulPod) {
+	var wanted []int32
+	b.nodes = sets.New[string]()
 	digest := fnv.New64a()
-	for _, index := range wanted {
-		s := snap.byIndex[indexKey{b.set, index}][0]
+	for _, s := range idle {
+		wanted = append(wanted, s.Spec.Index)
 		pod := snap.pods[s.Name]
+		b.nodes.Insert(pod.Spec.NodeName)
 		digest.Write([]byte(pod.UID))
 		if b.newest == nil || isNewerVersion(pod.ResourceVersion, b.newest.ResourceVersion) {
 			b.newest = snap.requestPod(pod)
+		}
+		if b.sample.StatefulPod == nil || joinedAt(s).Before(joinedAt(b.sample.StatefulPod)) {
 			b.sample = storage.Member{Set: b.set, Pod: pod, StatefulPod: s, Up: true}
 		}
 		for _, t := range s.Spec.TakenDownAt {
 			b.takenDown = append(b.takenDown, t.UnixMicro())
 		}
-		if draining.On(s, s.Status.Node) && draining.WaitsForNode(snap.sets[b.set], s) {
-			b.waitsFor[s.Status.Node]++
-		}
 	}
 	slices.Sort(b.takenDown)
 	b.digest = digest.Sum64()
-	return true
+	b.wanted = indexrange.Of(wanted)
+	b.pods = len(wanted)
+}
+
+// joinedAt returns when the pod's index got its data, as storage.JoinedAfterStop sees it. For the replacement of a swap that is the zero time.
+func joinedAt(s *v1alpha1.StatefulPod) time.Time {
+	if s.Spec.Incarnation > 0 {
+		return time.Time{}
+	}
+	return s.CreationTimestamp.Time
 }
 
 func isNewerVersion(a, b string) bool {
