@@ -12,6 +12,7 @@ TOOL     := go tool -modfile=$(CURDIR)/test/tools/go.mod
 BUF      := go tool -modfile=$(CURDIR)/test/tools/buf/go.mod buf
 GOLANGCI := go tool -modfile=$(CURDIR)/test/tools/golangci/go.mod golangci-lint
 OPA      := $(TOOL) opa
+NEWEST_OPA := go tool -modfile=$(CURDIR)/test/tools/newest-opa/go.mod opa
 ACTIONLINT := go tool -modfile=$(CURDIR)/test/tools/actionlint/go.mod actionlint
 GOVULNCHECK := go tool -modfile=$(CURDIR)/test/tools/govulncheck/go.mod govulncheck
 # Tests and benchmarks run in a network that has only loopback. What they download, they must name as a prerequisite.
@@ -258,6 +259,7 @@ policy-check:
 		ours=$$(version); tool=$$(version -modfile=test/tools/go.mod); \
 		[[ "$$ours" == "$$tool" ]] || { echo "the ACM decides with OPA $$ours, but test/tools pins $$tool: make them one"; exit 1; }
 	@$(OPA) check --strict --schema policies/schema --capabilities policies/capabilities/v1.json $(POLICY_TREES)
+	@$(NEWEST_OPA) check --strict --schema policies/schema --capabilities policies/capabilities/v1.json $(POLICY_TREES)
 	@$(OPA) fmt --diff --fail $(POLICY_TREES)
 	@mkdir -p $(SCRATCH)
 	@for bundle in $(filter-out policies,$(POLICY_TREES)); do $(OPA) build -b $$bundle --ignore '*_test.rego' -o $(SCRATCH)/bundle.tar.gz; done

@@ -14,17 +14,19 @@ option_errors(config) := {sprintf("config: %s, want an object", [type_name(confi
 # description: Unknown keys, no checks, wrong checks, options that a check cannot do without.
 errors_of_base(config) := union({
 	{sprintf("%s: no such key; known: checks, overrides", [key]) | some key, _ in config; not key in {"checks", "overrides"}},
-	{"checks: missing; nothing would ever be approved" | not config.checks},
-	{"checks.operations: missing or off; nothing would ever be approved" | config.checks; not is_on(config.checks, "operations")},
+	{"checks: missing; nothing would ever be approved" | not checks},
+	{"checks.operations: missing or off; nothing would ever be approved" | checks; not is_on(checks, "operations")},
 	errors_of_checks("checks", object.get(config, "checks", {})),
 	{sprintf("checks.%s.%s: missing; want %s", [check, option, wanted(spec)]) |
-		some check, given in config.checks
-		is_on(config.checks, check)
+		some check, given in checks
+		is_on(checks, check)
 		some option, spec in data.acm.checks[check].options
 		spec.required
 		not option in object.keys(as_object(given))
 	},
-})
+}) if {
+	checks := object.get(config, "checks", false)
+}
 
 # METADATA
 # title: Errors in overrides

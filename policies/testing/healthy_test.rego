@@ -46,7 +46,7 @@ healthy(bundle, changes) := object.union_n([
 ]) if {
 	target := name_parts(changes.operation.pod)
 	last := {true: max([0, target.index - 1]), false: max([2, target.index])}[changes.operation.type == "scale-out"]
-	listed := {parts.index | some pod, _ in changes.pods; parts := name_parts(pod); parts.set == target.set}
+	listed := {parts.index | some pod, _ in object.get(changes, "pods", {}); parts := name_parts(pod); parts.set == target.set}
 	pods := [sprintf("%s-%d", [target.set, i]) | some i in numbers.range(0, max({last} | listed))]
 }
 

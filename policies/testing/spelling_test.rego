@@ -53,11 +53,11 @@ entry_keys := {
 # description: One text for each unknown key, with the known ones.
 misspelled(spec) := ({unknown_key(key, "the spec", spec_keys) | some key, _ in object.remove(spec, spec_keys)} | {text |
 	some part, known in part_keys
-	some key, _ in object.remove(spec[part], known)
+	some key, _ in object.remove(object.get(spec, part, {}), known)
 	text := unknown_key(key, part, known)
 }) | {text |
 	some part, known in entry_keys
-	some name, entry in spec[part]
+	some name, entry in object.get(spec, part, {})
 	is_object(entry)
 	some key, _ in object.remove(entry, known)
 	text := unknown_key(key, sprintf("%s[%v]", [part, json.marshal(name)]), known)

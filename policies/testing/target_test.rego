@@ -112,7 +112,7 @@ target_of(spec, c) := object.union_n([
 # title: target.at_once
 # description: A list of one, or of none unless the pod may go with its zone.
 at_once_of(spec, c) := [{"zone": zone, "pods": sort(pods), "behind": sort(behind)} |
-	spec.at_once == true
+	object.get(spec, "at_once", false) == true
 	c.op.type in {"deployment", "disruption"}
 	zone := c.facts.pods[c.op.pod].zone
 	others := object.keys(c.facts.pods) - {c.op.pod}
