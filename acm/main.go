@@ -3,8 +3,8 @@ package main
 
 import (
 	"os"
+	"uuid"
 
-	"github.com/google/uuid"
 	_ "golang.org/x/crypto/x509roots/fallback" // the image has no CAs, and registries have public ones
 	"k8s.io/klog/v2"
 
@@ -12,5 +12,7 @@ import (
 )
 
 func main() {
-	os.Exit(cli.Main(os.Args[1:], cli.Env{Stdout: os.Stdout, Stderr: os.Stderr, NewID: uuid.NewString, SetClientLog: klog.SetLogger}))
+	os.Exit(cli.Main(os.Args[1:], cli.Env{Stdout: os.Stdout, Stderr: os.Stderr, NewID: newID, SetClientLog: klog.SetLogger}))
 }
+
+func newID() string { return uuid.NewV4().String() }

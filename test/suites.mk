@@ -141,7 +141,7 @@ test-integration.neighbors: integration-tools controlplane
 	@$(OFFLINE) go test -tags integration,neighbors -count=1 -v -timeout 60m -run '^TestNeighbors' $(TESTFLAGS) ./test/suites/install
 
 # The scenarios and every operation of a real etcd, on the oldest Kubernetes that the operator starts on, or on one that is
-# newer than its libraries. Building the newer one takes Go 1.27.
+# newer than its libraries.
 test-integration.oldest: export ASSENT_KUBERNETES = oldest
 test-integration.next: export ASSENT_KUBERNETES = next
 test-integration.oldest test-integration.next: controlplane

@@ -18,7 +18,7 @@ jobs:
       contents: read
     # The tests install Debian's databases, and make network namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
       volumes: [/tmp]
     env:
@@ -44,7 +44,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - run: make vulnerabilities
@@ -67,7 +67,7 @@ jobs:
       # No cache: what another run has left must not get into a signed binary.
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - uses: mamba-org/setup-micromamba@v2

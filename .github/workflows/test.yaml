@@ -16,8 +16,6 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
-  # The image forbids other toolchains, and `make test-integration SUITE=next` needs a newer one.
-  GOTOOLCHAIN: auto
   ASSENT_CACHE: /tmp/assent
   GOCACHE: /tmp/go-build
 
@@ -28,7 +26,7 @@ jobs:
     timeout-minutes: 95
     # The tests install Debian's databases, and make network namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
       volumes: [/tmp]
     steps:
@@ -68,7 +66,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
       volumes: [/tmp]
     steps:
@@ -88,7 +86,7 @@ jobs:
     timeout-minutes: 180
     # The nodes' overlay file systems cannot lie on the container's own: hence the volume.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
       volumes: [/tmp]
     steps:

@@ -3,9 +3,9 @@ package main
 
 import (
 	"os"
+	"uuid"
 
 	"github.com/go-logr/logr"
-	"github.com/google/uuid"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -15,5 +15,7 @@ import (
 func main() {
 	log.SetLogger(logr.Discard())
 	klog.SetLogger(logr.Discard())
-	os.Exit(run(signals.SetupSignalHandler(), os.Args, &plugin{in: os.Stdin, out: os.Stdout, err: os.Stderr, clock: clock.RealClock{}, newID: uuid.NewString}))
+	os.Exit(run(signals.SetupSignalHandler(), os.Args, &plugin{in: os.Stdin, out: os.Stdout, err: os.Stderr, clock: clock.RealClock{}, newID: newID}))
 }
+
+func newID() string { return uuid.NewV4().String() }

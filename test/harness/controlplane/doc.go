@@ -34,7 +34,7 @@
 //
 // # Environment
 //
-//   - ASSENT_KUBERNETES selects another Kubernetes: oldest, next (building it takes Go 1.27) or conda.
+//   - ASSENT_KUBERNETES selects another Kubernetes: oldest, next or conda.
 //   - ASSENT_CACHE is the cache that all clones share. The default is the folder assent in the user's cache folder.
 //   - ASSENT_DOWNLOADS=off builds everything. A URL names a mirror that has each file below its host's name.
 //   - KUBEBUILDER_ASSETS is a folder of binaries to use. Only the others are fetched.

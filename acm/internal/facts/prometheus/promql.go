@@ -18,7 +18,7 @@ func Doubts(settings map[string]any) (doubts []string) {
 	if err != nil {
 		return nil
 	}
-	promQL := parser.NewParser(parser.Options{EnableExperimentalFunctions: true, ExperimentalDurationExpr: true, EnableExtendedRangeSelectors: true, EnableBinopFillModifiers: true})
+	promQL := parser.NewParser(parser.Options{EnableExperimentalFunctions: true, EnableBinopFillModifiers: true})
 	for _, part := range []struct {
 		name    string
 		queries map[string]string
