@@ -227,8 +227,8 @@ func (c *Client) failedCall(q acmrequest.Question, err error) acmrequest.Answer 
 func describeCallError(s *status.Status) string {
 	text := s.Message()
 	for _, layer := range []string{"connection error: desc = ", "transport: Error while dialing: "} {
-		if i := strings.LastIndex(text, layer); i >= 0 {
-			text = text[i+len(layer):]
+		if _, inner, found := strings.CutLast(text, layer); found {
+			text = inner
 		}
 	}
 	text = fmt.Sprintf("%s (%s)", strings.Trim(text, `"`), s.Code())

@@ -265,11 +265,11 @@ func (e *evictions) findTarget(ctx context.Context, key types.NamespacedName) (e
 
 // withoutOrdinal returns a pod's name up to its last dash, or "" if it has none.
 func withoutOrdinal(pod string) string {
-	dash := strings.LastIndex(pod, "-")
-	if dash < 0 {
+	name, _, found := strings.CutLast(pod, "-")
+	if !found {
 		return ""
 	}
-	return pod[:dash]
+	return name
 }
 
 // groupOf returns the name of the pod's group, or "" if no Policy selects the pod. It reads the Pod live, but only in a namespace with a

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -272,9 +273,9 @@ func (c *ControlPlane) token(ctx context.Context, namespace, name string) (strin
 
 // Stop ends all components, the last started first, and removes what Start made. A second call does nothing.
 func (c *ControlPlane) Stop() error {
-	for i := len(c.components) - 1; i >= 0; i-- {
+	for _, running := range slices.Backward(c.components) {
 		// The API server drains for long while watches are open; nobody here needs that.
-		c.components[i].stop(time.Second)
+		running.stop(time.Second)
 	}
 	c.components = nil
 	var errs []error

@@ -28,7 +28,7 @@
 //
 // The other modules under binaries/ pin OpenKruise, Argo CD's engine, two database operators, Karpenter, cluster-autoscaler and
 // the descheduler. Only the targets that need them build them. The last three share their dependencies' versions with
-// binaries/kubernetes, so that those compile once. Karpenter v1.14.3 and later need a Go newer than 1.26.8.
+// binaries/kubernetes, so that those compile once.
 // Karpenter runs without node overlays or leader election. cluster-autoscaler uses the random expander, and does not sort its
 // scale-down candidates.
 //

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 )
 
-// GitOpsEngineVersion is that of Argo CD's library for diff, sync and health. Its v3 needs Go 1.27.
+// GitOpsEngineVersion is that of Argo CD's library for diff, sync and health.
 const GitOpsEngineVersion = "v0.0.0-20260914071520-c9c369efcc5b"
 
 // GitOps returns the program in binaries/gitops, built when it is missing. Ensure never builds it.

@@ -39,8 +39,7 @@ func (m *redisMember) Close() error { return m.sentinel.Close() }
 func (m *redisMember) Ask(ctx context.Context) (Status, error) {
 	const name = "redis"
 	master, err := m.sentinel.Master(ctx, name).Result()
-	var refused redis.Error
-	if errors.As(err, &refused) {
+	if _, ok := errors.AsType[redis.Error](err); ok {
 		return Status{}, nil
 	}
 	if err != nil {

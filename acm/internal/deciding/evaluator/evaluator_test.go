@@ -2,6 +2,7 @@ package evaluator
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -238,22 +239,13 @@ func TestSystemAndSilenceHaveCodesOfTheirOwnAndNoneApproves(t *testing.T) {
 	}
 	for number := range acmv1.ReasonCode_name {
 		code := acmv1.ReasonCode(number)
-		if code == 0 || contains(operators, code) {
+		if code == 0 || slices.Contains(operators, code) {
 			continue
 		}
 		d, ok := given[code.Code()]
 		require.True(t, ok, "no path of this test ends in %s", code.Code())
 		require.Equal(t, decision.Defer, d.Verdict, code.Code())
 	}
-}
-
-func contains(codes []acmv1.ReasonCode, code acmv1.ReasonCode) bool {
-	for _, c := range codes {
-		if c == code {
-			return true
-		}
-	}
-	return false
 }
 
 func TestParametersThatFailTakeTheApprovalBack(t *testing.T) {

@@ -93,8 +93,7 @@ func writeResponse(w http.ResponseWriter, body any, err error) {
 	}
 	if err != nil {
 		status := http.StatusInternalServerError
-		var httpErr *httpError
-		if errors.As(err, &httpErr) {
+		if httpErr, ok := errors.AsType[*httpError](err); ok {
 			status = httpErr.status
 		}
 		http.Error(w, err.Error(), status)

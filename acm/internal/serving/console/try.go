@@ -74,8 +74,7 @@ func (c *Console) handleTrial(w http.ResponseWriter, r *http.Request) {
 	}
 	out, err := c.runTrial(ctx, t)
 	<-c.trying
-	var problems bundle.Problems
-	if errors.As(err, &problems) {
+	if problems, ok := errors.AsType[bundle.Problems](err); ok {
 		for _, p := range problems {
 			out.Problems = append(out.Problems, problem{p.File, p.Line, p.Message})
 		}
@@ -88,8 +87,7 @@ func readTrial(body io.Reader) (t trial, err error) {
 	strict := json.NewDecoder(body)
 	strict.DisallowUnknownFields()
 	err = strict.Decode(&t)
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return t, newHTTPError(http.StatusRequestEntityTooLarge, "The files, input and facts are larger than %d KiB together.", maxTrialBytes>>10)
 	}
 	if err != nil {

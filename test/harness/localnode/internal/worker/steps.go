@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,8 +85,7 @@ func (w *Worker) claimAddress() bool {
 		return true
 	}
 	reason := "AddressInvalid"
-	var held *address.Held
-	if errors.As(err, &held) {
+	if held, ok := errors.AsType[*address.Held](err); ok {
 		reason = "AddressInUse"
 		w.claiming = true
 		w.task(func() {
@@ -221,7 +221,7 @@ func (w *Worker) stepTermination(ctx context.Context) {
 	if w.stopContainers(w.mains) {
 		return
 	}
-	for i := len(w.inits) - 1; i >= 0; i-- {
+	for i := range slices.Backward(w.inits) {
 		if w.stopContainers(w.inits[i : i+1]) {
 			return
 		}
