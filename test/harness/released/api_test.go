@@ -112,7 +112,8 @@ func breaks(t *testing.T, old, today compiled, path string) []string {
 	for _, was := range reachable(before) {
 		at := indexOfSuccessor(reachableNow, was)
 		if at < 0 {
-			continue // what led to the type is gone or changed, and is reported
+			found = append(found, breaksOfRenamed(reachableNow, was)...)
+			continue // if it has no new name, what led to the type is gone or changed, and is reported
 		}
 		about := regexp.MustCompile(`^(\(\*)?` + was.Name() + `\b`)
 		for _, message := range incompatible(old.load(t, was.Pkg().Path()), today.load(t, reachableNow[at].Pkg().Path())) {
@@ -140,6 +141,17 @@ func indexOfSuccessor(candidates []*types.TypeName, was *types.TypeName) int {
 	return -1
 }
 
+// breaksOfRenamed compares an internal type with the one that has its new name, if there is one.
+func breaksOfRenamed(candidates []*types.TypeName, was *types.TypeName) []string {
+	name := renamedTypes.Replace(was.Name())
+	at := slices.IndexFunc(candidates, func(is *types.TypeName) bool { return is.Name() == name })
+	if at < 0 {
+		return nil
+	}
+	is := candidates[at]
+	return incompatible(declaring(is.Pkg(), name, was.Type().(*types.Named)), declaring(is.Pkg(), name, is.Type().(*types.Named)))
+}
+
 // behindAlias is a package that declares, under an alias's name, the internal type that it stands for. It is nil for any other name.
 func behindAlias(p *types.Package, name string) *types.Package {
 	alias, isType := p.Scope().Lookup(name).(*types.TypeName)
@@ -150,6 +162,11 @@ func behindAlias(p *types.Package, name string) *types.Package {
 	if !isNamed || target.Obj().Pkg() == nil || !internal(target.Obj().Pkg().Path()) {
 		return nil
 	}
+	return declaring(p, name, target)
+}
+
+// declaring is a package at p's path that has only the target type, under the given name.
+func declaring(p *types.Package, name string, target *types.Named) *types.Package {
 	alone := types.NewPackage(p.Path(), p.Name())
 	declared := types.NewNamed(types.NewTypeName(token.NoPos, alone, name, nil), target.Underlying(), slices.Collect(target.Methods()))
 	alone.Scope().Insert(declared.Obj())
@@ -159,9 +176,9 @@ func behindAlias(p *types.Package, name string) *types.Package {
 var (
 	changedType  = regexp.MustCompile(`: changed from (.*) to (.*)$`)
 	internalPath = regexp.MustCompile(regexp.QuoteMeta(module) + `(\w+/)*internal(/\w+)*\.`)
-	// renamedTypes are internal types that one released commit has under another name than the next. apidiff accepts that by itself,
-	// but prints both names if a type in the same signature has moved.
-	renamedTypes = strings.NewReplacer("(Remake,", "(Recreation,")
+	// renamedTypes are internal types that one released commit has under another name than the next. No user can write these names,
+	// but apidiff reports each signature that has one.
+	renamedTypes = strings.NewReplacer("Remake", "Recreation", "MachineryError", "SystemError")
 )
 
 // incompatible leaves out the changes in which only an internal type has moved.
