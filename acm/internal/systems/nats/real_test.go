@@ -92,6 +92,8 @@ func TestRealConditions(t *testing.T) {
 		c := newServers(t, "")
 		c.Start(2, 3)
 		c.UntilConditions(c.Pods(2, 3), map[int]string{2: "starting", 3: "starting"})
+		// A server answers before it has set up its meta group. The time without a leader counts only from then on.
+		c.Until("an election", c.Pods(2, 3), func(f *facts.Facts) bool { return f.Election != nil && f.Election.InProgress })
 		c.Skipped = election.JoinTime
 		c.UntilConditions(c.Pods(2, 3), map[int]string{2: "no_leaders", 3: "no_leaders"})
 	})
