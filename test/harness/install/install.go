@@ -61,6 +61,11 @@ func Apply(ctx context.Context, cfg *rest.Config, dir string, changes ...func(*u
 	if err != nil {
 		return err
 	}
+	return ApplyObjects(ctx, cfg, objects, changes...)
+}
+
+// ApplyObjects is Apply for objects that Build has returned. It changes them in place.
+func ApplyObjects(ctx context.Context, cfg *rest.Config, objects []*unstructured.Unstructured, changes ...func(*unstructured.Unstructured) error) error {
 	for _, o := range objects {
 		for _, change := range changes {
 			if err := change(o); err != nil {

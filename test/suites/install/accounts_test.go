@@ -62,6 +62,7 @@ func allowed(t *testing.T, c client.Client, who authorizationv1.SubjectAccessRev
 }
 
 func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
+	t.Parallel()
 	_, c := cluster(t)
 	for _, account := range []struct {
 		name     string
@@ -126,6 +127,7 @@ func TestAccountsMayDoWhatTheirWorkNeedsAndNothingThatHurts(t *testing.T) {
 }
 
 func TestPeopleEditSetsAndOnlyReadWhatTheOperatorMakesOfThem(t *testing.T) {
+	t.Parallel()
 	_, c := cluster(t)
 	wait.For(t, "the role edit", func() bool { return userMay(t, c, "edit", "create assent.dev/listatefulsets default") })
 	wait.For(t, "the role view", func() bool { return userMay(t, c, "view", "list assent.dev/operations default") })
@@ -156,6 +158,7 @@ func userMay(t *testing.T, c client.Client, role, what string) bool {
 
 // Only who may delete an object may change its owners, where the API server enforces that, as it does here.
 func TestTheOperatorMayTakeOverWhatHasNoOwner(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
 	operator := as(t, cp, "system:serviceaccount:"+namespace+":assent-operator")
 	set := wrap.LiStatefulSet("default", "back").Replicas(0).Obj()

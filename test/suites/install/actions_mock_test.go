@@ -50,6 +50,9 @@ spec:
       podIP: 127.{{ add 202 (div $number 256) }}.{{ mod $number 256 }}.1{{ trimPrefix "db-" .metadata.name }}
 `
 
+// anyMembersOnLoopback is that stage for the pods of sets with any name.
+var anyMembersOnLoopback = strings.Replace(membersOnLoopback, `trimPrefix "db-" .metadata.name`, `regexReplaceAll "^.*-" .metadata.name ""`, 1)
+
 // recipeServer answers at each pod's address as Vault, PD, Redpanda and Prometheus do.
 type recipeServer struct {
 	port string

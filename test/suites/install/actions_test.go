@@ -19,10 +19,9 @@ const vaultToken = "hvs.of-the-team"
 
 // The recipes of docs/policies/recipes.md. The ACM runs each one's Rego tests before it decides by it.
 func TestActions(t *testing.T) {
-	options := planeOptions()
-	options.KwokStages = membersOnLoopback
-	cp := ownCluster(t, options)
-	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
+	t.Parallel()
+	cp, c := clusterWithStages(t, membersOnLoopback)
+	address := freeAddress(t)
 	stores := newTenant(t, cp, c)
 	stores.running()
 	pd := newRecipeServer(stores)

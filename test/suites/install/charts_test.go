@@ -22,7 +22,7 @@ func TestRenderedChartsAreGuardedByTheirLabel(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, files, "CHARTS: want a folder with the output of helm template as .yaml files")
 	cp, c, _ := guarded(t)
-	startPrograms(t, cp, "default")
+	startPrograms(t, cp)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)

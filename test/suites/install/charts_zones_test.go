@@ -37,7 +37,7 @@ func TestRenderedChartsRollByZone(t *testing.T) {
 		}
 	}
 	cp, c, _ := guarded(t)
-	startPrograms(t, cp, "default")
+	startPrograms(t, cp)
 	tell(t, cp, c, stories)
 }
 

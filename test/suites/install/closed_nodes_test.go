@@ -3,7 +3,6 @@
 package install_test
 
 import (
-	"context"
 	"regexp"
 	"slices"
 	"testing"
@@ -23,20 +22,19 @@ import (
 
 // Whoever evicts reads that there is no place.
 func TestPodsStayWhileAllNodesAreClosedAndMoveOnceThereIsANewOne(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
 	acm, operator := startPrograms(t, cp, "default")
 	set := wrap.LiStatefulSet("default", "closed").Replicas(2).Obj()
 	require.NoError(t, c.Create(t.Context(), set))
-	t.Cleanup(func() { require.NoError(t, c.Delete(context.Background(), set)) })
 	reaches(t, c, client.ObjectKeyFromObject(set), "two pods are made", func(s *v1alpha1.LiStatefulSet) bool { return s.Status.AvailableReplicas == 2 })
 	before := podsOf(t, c, "closed")
 
 	old := &corev1.NodeList{}
 	require.NoError(t, c.List(t.Context(), old))
 	for i := range old.Items {
-		cordon(t, c, old.Items[i].Name, true)
-		t.Cleanup(func() { cordon(t, c, old.Items[i].Name, false) })
+		require.NoError(t, c.Patch(t.Context(), &old.Items[i], client.RawPatch(types.MergePatchType, []byte(`{"spec":{"unschedulable":true}}`))))
 	}
 	// evict asks for the pods that were there at first, and returns the answers.
 	evict := func() (said []string) {
@@ -81,10 +79,4 @@ func uids(pods []corev1.Pod) []types.UID {
 		list = append(list, pods[i].UID)
 	}
 	return list
-}
-
-func cordon(t *testing.T, c client.Client, node string, closed bool) {
-	t.Helper()
-	patch := client.RawPatch(types.MergePatchType, []byte(map[bool]string{true: `{"spec":{"unschedulable":true}}`, false: `{"spec":{"unschedulable":null}}`}[closed]))
-	require.NoError(t, c.Patch(context.Background(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, patch))
 }

@@ -154,7 +154,7 @@ func startWithQuickAutoscaler(t *testing.T) *controlplane.ControlPlane {
 	_, err := controlplane.GitOps(t.Context(), t.Output()) // a build must not run into a scenario's wait
 	require.NoError(t, err)
 	o := planeOptions()
-	o.ControllerManagerArgs = []string{"--horizontal-pod-autoscaler-sync-period=1s"}
+	o.ControllerManagerArgs = append(o.ControllerManagerArgs, "--horizontal-pod-autoscaler-sync-period=1s")
 	cp := ownCluster(t, o)
 	return cp
 }

@@ -18,12 +18,12 @@ import (
 	"assent.dev/assent/test/harness/wait"
 )
 
-// startPrograms runs both as their Deployments say, the ACM on the bundles that are mounted there.
-func startPrograms(t *testing.T, cp *controlplane.ControlPlane, layer string) (acm, operator *program) {
+// startPrograms runs both as their Deployments say. The ACM gets the named ones of the bundles that are mounted there, or else all.
+func startPrograms(t *testing.T, cp *controlplane.ControlPlane, only ...string) (acm, operator *program) {
 	t.Helper()
 	bundles, address := t.TempDir(), freeAddress(t)
-	operator = startOperator(t, cp, layer, address)
-	mountBundles(t, build(t, "default"), bundles)
+	operator = startOperator(t, cp, "default", address)
+	mountBundles(t, build(t, "default"), bundles, only...)
 	return startACM(t, cp, address, bundles), operator
 }
 

@@ -18,6 +18,7 @@ import (
 
 // The stock kubectl, the two programs under their own accounts, and a policy that is asked before the pod goes.
 func TestKubectlDrainEmptiesANodeThroughThePolicy(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
 	acm, operator := startPrograms(t, cp, "default")

@@ -27,18 +27,18 @@ import (
 // override is a break-glass override that can be read.
 const override = `{"checks":["quorum"],"reason":"two of three are gone for good","until":"2100-01-01T00:00:00Z"}`
 
-// guarded is a cluster with the guards, an administrator's client of it, and one of a person who may edit sets in
+// guarded is a cluster, an administrator's client of it, and one of a person who may edit sets in
 // namespace "default" and no more.
 func guarded(t *testing.T) (cp *controlplane.ControlPlane, admin, editor client.Client) {
 	t.Helper()
 	cp, c := cluster(t)
-	installed(t, cp, "guards")
 	wait.For(t, "the role edit", func() bool { return userMay(t, c, "edit", "update assent.dev/listatefulsets default") })
 	return cp, c, as(t, cp, "person-with-edit")
 }
 
 // No operator runs in this cluster. With one, the story targetIsRestored sees no such warning.
 func TestNewTargetsAreWarnedOfWithoutTheOperator(t *testing.T) {
+	t.Parallel()
 	cp, c, _ := guarded(t)
 	u := &tenant{t, cp, c, "default"}
 	const policy, warning = "---\n{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: warned}, spec: {extends: default, %s}}", "guards nothing new until the operator is back"
@@ -133,6 +133,7 @@ func kind(name string) *unstructured.Unstructured {
 
 // Everything here is a dry run, so that a guard that the API server has not taken up yet is simply tried again.
 func TestWhatTheGuardsRefuseAndWhatTheySay(t *testing.T) {
+	t.Parallel()
 	cp, admin, editor := guarded(t)
 	for _, s := range []*v1alpha1.LiStatefulSet{
 		wrap.LiStatefulSet("default", "guarded").Replicas(5).Edit(func(s *v1alpha1.LiStatefulSetSpec) { s.DeletionProtection = true }).Obj(),
@@ -332,6 +333,7 @@ func letPass(t *testing.T, admin, editor client.Client) {
 }
 
 func TestANamespaceIsKeptForAProtectedSetAndGoesWithTheOthers(t *testing.T) {
+	t.Parallel()
 	_, c, _ := guarded(t)
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "going-"}}
 	require.NoError(t, c.Create(t.Context(), ns))

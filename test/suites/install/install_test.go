@@ -4,10 +4,8 @@ package install_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"testing"
 
-	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -23,42 +20,6 @@ import (
 	"assent.dev/assent/test/harness/install"
 	"assent.dev/assent/test/harness/wait"
 )
-
-func TestMain(m *testing.M) {
-	log.SetLogger(logr.Discard())
-	controlplane.Main(m)
-}
-
-// cluster is a control plane with the CRDs and the default layer applied, and an administrator's client.
-func cluster(t *testing.T) (*controlplane.ControlPlane, client.Client) {
-	t.Helper()
-	cp := controlplane.ForTest(t, planeOptions())
-	if !hasCRDs {
-		apply(t, cp, "crd", nowhere)
-		hasCRDs = true
-	}
-	return cp, installed(t, cp, "default") // again, since an earlier test may have changed it
-}
-
-// hasCRDs spares the shared control plane's tests, which run one after another, some seconds each.
-var hasCRDs bool
-
-// ownCluster is for a test that runs an operator, or changes what is installed. It ends with the test.
-func ownCluster(t *testing.T, options controlplane.Options) *controlplane.ControlPlane {
-	t.Helper()
-	cp, err := controlplane.Start(t.Context(), options)
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, cp.Stop()) })
-	return cp
-}
-
-// planeOptions: owner references are checked as strict clusters do, so that a missing right to set finalizers shows.
-func planeOptions() controlplane.Options {
-	return controlplane.Options{
-		ControllerManager: true, Scheduler: true, Kwok: true,
-		APIServerArgs: []string{"--enable-admission-plugins=OwnerReferencesPermissionEnforcement"},
-	}
-}
 
 func installed(t *testing.T, cp *controlplane.ControlPlane, layers ...string) client.Client {
 	t.Helper()
@@ -79,7 +40,7 @@ const nowhere = "127.0.0.1:1"
 // apply puts a layer on the API server, which then reaches the webhooks at the address.
 func apply(t *testing.T, cp *controlplane.ControlPlane, layer, webhooks string) {
 	t.Helper()
-	require.NoError(t, install.Apply(t.Context(), cp.Config(), filepath.Join(configDir, layer), install.WebhooksAt(webhooks)))
+	require.NoError(t, install.ApplyObjects(t.Context(), cp.Config(), build(t, layer), install.WebhooksAt(webhooks)))
 }
 
 func sample(t *testing.T) []*unstructured.Unstructured {
@@ -88,6 +49,7 @@ func sample(t *testing.T) []*unstructured.Unstructured {
 }
 
 func TestApplyingTwiceChangesNothing(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
 	version := func() string {
 		var d appsv1.Deployment
@@ -100,6 +62,7 @@ func TestApplyingTwiceChangesNothing(t *testing.T) {
 }
 
 func TestApplyNamesTheObjectThatIsRefused(t *testing.T) {
+	t.Parallel()
 	cp, _ := cluster(t)
 	dir := t.TempDir()
 	write(t, dir, "kustomization.yaml", "resources: [bad.yaml]")
@@ -109,6 +72,7 @@ func TestApplyNamesTheObjectThatIsRefused(t *testing.T) {
 }
 
 func TestBothDeploymentsPassTheNamespacesPodSecurity(t *testing.T) {
+	t.Parallel()
 	_, c := cluster(t)
 	for _, name := range []string{"assent-operator", "assent-acm"} {
 		wait.For(t, fmt.Sprintf("two pods of %s under their own account", name), func() bool {
@@ -121,6 +85,7 @@ func TestBothDeploymentsPassTheNamespacesPodSecurity(t *testing.T) {
 
 // The sample is what people copy: its objects, and the pods that it asks for, must be such that a real API server takes them.
 func TestTheSampleIsAccepted(t *testing.T) {
+	t.Parallel()
 	_, c := cluster(t)
 	for _, o := range sample(t) {
 		require.NoError(t, c.Create(t.Context(), o.DeepCopy(), client.DryRunAll), "%s", o.GetKind())

@@ -19,6 +19,7 @@ import (
 // The real StatefulSet controller, the stock kubectl, and both programs under their own accounts. The test changes the admission
 // policy, so it has a cluster of its own.
 func TestALabelGuardsAStatefulSet(t *testing.T) {
+	t.Parallel()
 	cp := ownCluster(t, planeOptions())
 	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
 	away := newTenant(t, cp, c)

@@ -4,14 +4,12 @@ package install_test
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -109,18 +107,9 @@ func newTenant(t *testing.T, cp *controlplane.ControlPlane, c client.Client) *te
 	return u
 }
 
-// tell runs each story in a tenant of its own. Stories mostly wait, so more run at once than t.Parallel would allow on two cores.
+// tell runs each story in a tenant of its own.
 func tell(t *testing.T, cp *controlplane.ControlPlane, c client.Client, stories map[string]func(*tenant)) {
-	var running sync.WaitGroup
-	places := make(chan struct{}, 5)
-	for _, name := range slices.Sorted(maps.Keys(stories)) {
-		places <- struct{}{}
-		running.Go(func() {
-			defer func() { <-places }()
-			t.Run(name, func(t *testing.T) { stories[name](newTenant(t, cp, c)) })
-		})
-	}
-	running.Wait()
+	sideBySide(t, func(t *testing.T) *tenant { return newTenant(t, cp, c) }, stories)
 }
 
 // in is the same tenant for a subtest.

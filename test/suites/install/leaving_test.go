@@ -43,8 +43,8 @@ func leavingIsTold(u *tenant) {
 
 // No operator runs here.
 func TestDeletingByForce(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
-	installed(t, cp, "guards")
 	u := &tenant{t, cp, c, "by-force"}
 	u.kubectl("create namespace " + u.ns)
 	u.apply(`{"apiVersion": "assent.dev/v1alpha1", "kind": "LiStatefulSet", "metadata": {"name": "db", "finalizers": ["assent.dev/run-give-back-again"]},

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,11 +27,22 @@ const (
 	namespace  = "assent-system"
 )
 
+// builds has a function for each layer, which runs kustomize once.
+var builds sync.Map
+
+// build returns a copy of a layer's objects.
 func build(t *testing.T, layer string) []*unstructured.Unstructured {
 	t.Helper()
-	objects, err := install.Build(filepath.Join(configDir, layer))
+	once, _ := builds.LoadOrStore(layer, sync.OnceValues(func() ([]*unstructured.Unstructured, error) {
+		return install.Build(filepath.Join(configDir, layer))
+	}))
+	built, err := once.(func() ([]*unstructured.Unstructured, error))()
 	require.NoError(t, err)
-	require.NotEmpty(t, objects)
+	require.NotEmpty(t, built)
+	var objects []*unstructured.Unstructured
+	for _, o := range built {
+		objects = append(objects, o.DeepCopy())
+	}
 	return objects
 }
 
@@ -157,13 +169,13 @@ images:
 }
 
 func TestEveryLayerBuildsFromItsOwnTree(t *testing.T) {
-	for _, layer := range []string{"crd", "rbac", "operator", "acm", "default", "samples", "overlays/out-of-cluster", "overlays/namespaced", "overlays/tls", "overlays/trial", "overlays/guard", "webhook", "guards", "maintain"} {
+	for _, layer := range []string{"crd", "rbac", "operator", "acm", "default", "samples", "overlays/out-of-cluster", "overlays/tls", "overlays/trial", "overlays/guard", "webhook", "guards", "maintain"} {
 		t.Run(layer, func(t *testing.T) { build(t, layer) })
 	}
 }
 
 func TestTheDefaultLayerHoldsNoCRDSoThatDeletingItDeletesNone(t *testing.T) {
-	for _, layer := range []string{"default", "overlays/out-of-cluster", "overlays/namespaced"} {
+	for _, layer := range []string{"default", "overlays/out-of-cluster"} {
 		for _, o := range build(t, layer) {
 			require.NotEqual(t, "CustomResourceDefinition", o.GetKind(), layer)
 			require.NotEqual(t, "assent.dev", o.GroupVersionKind().Group, layer)

@@ -23,11 +23,9 @@ const (
 
 // What docs/guard/label-or-policy.md and the ACM's own actions promise, with real servers at the addresses of fake pods.
 func TestMembers(t *testing.T) {
-	options := planeOptions()
-	options.KwokStages = strings.Replace(membersOnLoopback, `trimPrefix "db-"`, `regexReplaceAll "^.*-"`, 1)
-	options.KwokStages = strings.Replace(options.KwokStages, ".metadata.name }}", `.metadata.name "" }}`, 1)
-	cp := ownCluster(t, options)
-	c, address, bundles := installed(t, cp, "crd", "guards", "default"), freeAddress(t), someBundles(t, "etcd", "redis", "redis-replication")
+	t.Parallel()
+	cp, c := clusterWithStages(t, anyMembersOnLoopback)
+	address, bundles := freeAddress(t), someBundles(t, "etcd", "redis", "redis-replication")
 	operator := startOperator(t, cp, "default", address)
 	t.Run("on", func(t *testing.T) {
 		acm := startACM(t, cp, address, bundles)

@@ -42,6 +42,7 @@ type watched struct {
 }
 
 func TestEachAlertFiresForItsCauseAndEachPanelShowsSomething(t *testing.T) {
+	t.Parallel()
 	w := newWatched(t)
 	t.Log("both programs and Prometheus run")
 	node := w.startSets()
@@ -202,7 +203,7 @@ func (w *watched) startSets() (node string) {
 	claims := strings.Replace(w.localVolumes(), "metadata: {name: data}", "name: data", 1)
 	w.awaits("pod drained-0 v1 ready")
 	node = w.pods()["drained-0"].Spec.NodeName
-	cordon(w.T, w.c, node, true)
+	w.kubectl("cordon " + node)
 	w.kubectl("delete persistentvolume " + node)
 	for _, name := range []string{"held", "late", "paused", "forced"} {
 		w.startLSS(name, "default")

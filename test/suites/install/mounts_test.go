@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,8 +65,8 @@ func TestWhatTheACMMountsIsWhatTheRepositoryHolds(t *testing.T) {
 	require.Equal(t, wanted, mounted, "run make generate, which lists the files of every bundle")
 }
 
-// mountBundles writes the ACM's volumes below root/<bundle>, in the layout in which the kubelet keeps them.
-func mountBundles(t *testing.T, objects []*unstructured.Unstructured, root string) {
+// mountBundles writes the ACM's volumes below root/<bundle>, in the layout in which the kubelet keeps them. With names, it leaves the other bundles out.
+func mountBundles(t *testing.T, objects []*unstructured.Unstructured, root string, only ...string) {
 	t.Helper()
 	content := map[string]map[string]string{}
 	for _, c := range each[corev1.ConfigMap](t, objects, "ConfigMap") {
@@ -78,7 +79,7 @@ func mountBundles(t *testing.T, objects []*unstructured.Unstructured, root strin
 	}
 	for _, m := range pod.Containers[0].VolumeMounts {
 		bundle, ok := strings.CutPrefix(m.MountPath, "/bundles/")
-		if !ok {
+		if !ok || (len(only) > 0 && !slices.Contains(only, bundle)) {
 			continue
 		}
 		require.NotNil(t, volumes[m.Name], "volume %s", m.Name)

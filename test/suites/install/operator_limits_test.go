@@ -276,6 +276,7 @@ func (u *tenant) checksWrites(group string, writer client.Client, writes []limit
 
 // No controller runs, so no owner has to exist.
 func TestOperatorLimits(t *testing.T) {
+	t.Parallel()
 	cp := ownCluster(t, controlplane.Options{})
 	u := &tenant{t, cp, installed(t, cp, "crd", "default", "guards"), "shop"}
 	u.apply(limitedAccounts)

@@ -16,8 +16,9 @@ import (
 
 // TestOperatorsPods is docs/guard/operators.md on fake pods. The test plays the other operators, under their own kinds.
 func TestOperatorsPods(t *testing.T) {
-	cp := ownCluster(t, planeOptions())
-	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
+	t.Parallel()
+	cp, c := cluster(t)
+	address := freeAddress(t)
 	newTenant(t, cp, c).installsOwners()
 	var bare, drainsOnly, rolloutsOnly *tenant
 	require.True(t, t.Run("with the operator", func(t *testing.T) {

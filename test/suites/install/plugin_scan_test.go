@@ -21,7 +21,8 @@ func chartSet(name string) string {
 
 // The cluster has nothing of Assent, and the user has rights in one namespace only.
 func TestScanBeforeAssentIsInstalled(t *testing.T) {
-	cp := ownCluster(t, planeOptions()) // other tests install Assent into the shared one
+	t.Parallel()
+	cp := ownCluster(t, planeOptions())
 	o := &office{cp: cp, c: installed(t, cp)}
 	kubectl, err := o.cp.Binary("kubectl")
 	require.NoError(t, err)

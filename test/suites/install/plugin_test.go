@@ -26,6 +26,7 @@ import (
 
 // The stock kubectl with the plugin on its PATH, and operator and ACM under their own accounts.
 func TestKubectlAssent(t *testing.T) {
+	t.Parallel()
 	o := newOffice(t)
 	stories := map[string]func(*onCall){
 		"the manuals' commands run":            followsThePluginsManuals,
@@ -64,12 +65,7 @@ func TestKubectlAssent(t *testing.T) {
 	for name, story := range nodeStories {
 		stories["nodes/"+name] = story
 	}
-	for name, story := range stories {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			story(o.onCall(t))
-		})
-	}
+	sideBySide(t, o.onCall, stories)
 }
 
 // Each line runs while a backup holds a rollout back, so that no line depends on how far a rollout has come.

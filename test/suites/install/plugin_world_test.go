@@ -17,6 +17,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -79,15 +82,11 @@ type office struct {
 }
 
 func newOffice(t *testing.T) *office {
-	o, options := &office{acm: freeAddress(t), acmWithTLS: freeAddress(t)}, planeOptions()
+	o := &office{acm: freeAddress(t), acmWithTLS: freeAddress(t)}
 	target := func(address string) string { return "{address: " + strings.Replace(address, ":", ", port: ", 1) + "}" }
-	options.KwokStages = fmt.Sprintf("---\napiVersion: kwok.x-k8s.io/v1alpha1\nkind: ClusterPortForward\nmetadata: {name: acm}\n"+
+	forwards := fmt.Sprintf("---\napiVersion: kwok.x-k8s.io/v1alpha1\nkind: ClusterPortForward\nmetadata: {name: acm}\n"+
 		"spec: {forwards: [{ports: [50051], target: %s}, {ports: [50052], target: %s}]}\n", target(o.acm), target(o.acmWithTLS))
-	options.KwokStages += someOnLoopback
-	// If a node returns under its old name, kwok 0.8 may stop renewing the Leases of all nodes. No story here waits for a Lease to expire.
-	options.ControllerManagerArgs = []string{"--node-monitor-grace-period=1h"}
-	o.cp = ownCluster(t, options)
-	o.c = installed(t, o.cp, "crd", "guards", "default")
+	o.cp, o.c = clusterWithStages(t, forwards+someOnLoopback)
 	system := newTenant(t, o.cp, o.c)
 	o.startOperator(t)
 	o.serveLedger(t)
@@ -144,8 +143,10 @@ type onCall struct {
 
 func (o *office) onCall(t *testing.T) *onCall {
 	u := &onCall{tenant: newTenant(t, o.cp, o.c), office: o, dir: t.TempDir()}
-	for zone, nodes := range map[string]string{"a": "%[1]s-0 %[1]s-1", "b": "%[1]s-2 %[1]s-3"} {
-		u.kubectl(fmt.Sprintf("label node "+nodes+" topology.kubernetes.io/zone=%[1]s-%s", u.ns, zone))
+	for i, zone := range []string{"a", "a", "b", "b"} {
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("%s-%d", u.ns, i)}}
+		label := fmt.Appendf(nil, `{"metadata":{"labels":{%q:"%s-%s"}}}`, corev1.LabelTopologyZone, u.ns, zone)
+		require.NoError(t, o.c.Patch(t.Context(), node, client.RawPatch(types.MergePatchType, label)))
 	}
 	config, err := clientcmd.LoadFromFile(o.cp.Kubeconfig())
 	require.NoError(t, err)

@@ -29,8 +29,9 @@ const (
 
 // Both binaries under their own accounts, a real registry, a bundle server, and a floor that denies scale-ins.
 func TestPolicies(t *testing.T) {
-	cp := ownCluster(t, planeOptions())
-	c, address, registry, served, bundles := installed(t, cp, "crd", "guards", "default"), freeAddress(t), freeAddress(t), t.TempDir(), t.TempDir()
+	t.Parallel()
+	cp, c := cluster(t)
+	address, registry, served, bundles := freeAddress(t), freeAddress(t), t.TempDir(), t.TempDir()
 	server := httptest.NewServer(http.FileServer(http.Dir(served)))
 	defer server.Close()
 	writeRules(t, filepath.Join(bundles, "keep"), "keep", keepPolicy)

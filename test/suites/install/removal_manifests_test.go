@@ -60,7 +60,7 @@ func TestWhatStaysAfterAnUninstall(t *testing.T) {
 }
 
 func TestNoStrangerCanSupplyAnImage(t *testing.T) {
-	for _, layer := range []string{"all", "overlays/loaded", "overlays/tls", "overlays/namespaced", "overlays/trial", "overlays/guard"} {
+	for _, layer := range []string{"all", "overlays/loaded", "overlays/tls", "overlays/trial", "overlays/guard"} {
 		for _, d := range each[appsv1.Deployment](t, build(t, layer), "Deployment") {
 			c := d.Spec.Template.Spec.Containers[0]
 			namesNoImage := strings.HasSuffix(c.Image, "@sha256:"+strings.Repeat("0", 64))

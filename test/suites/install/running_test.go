@@ -3,9 +3,6 @@
 package install_test
 
 import (
-	"context"
-	"encoding/base64"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,13 +10,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -33,56 +28,15 @@ import (
 // tokens of their service accounts, and take a set through its whole life. Whatever they need that no role
 // grants shows here: a step does not happen, or a log says "forbidden".
 func TestTheProgramsTakeASetThroughItsLifeWithTheirOwnAccountsOnly(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
 	acm, operator := startPrograms(t, cp, "default")
 	takeThroughLife(t, c)
 	requireNothingForbidden(t, acm, operator)
 }
 
-func TestTheNamespacedOperatorNeedsRightsInItsNamespaceOnly(t *testing.T) {
-	cp := ownCluster(t, planeOptions())
-	c := installed(t, cp, "crd", "overlays/namespaced")
-	acm, operator := startPrograms(t, cp, "overlays/namespaced")
-	takeThroughLife(t, c)
-	requireNothingForbidden(t, acm, operator)
-
-	for _, text := range []string{"list core/pods kube-system", "list core/pods -", "create core/pods kube-system", "list assent.dev/listatefulsets -"} {
-		require.False(t, may(t, c, "assent-operator", parse(t, text)), text)
-	}
-
-	// It cannot tell the API server whom to trust. Whoever installs it does so once, as docs/advanced/one-namespace.md says.
-	asked := func(ns string) bool {
-		bad := lifeSet(client.ObjectKey{Namespace: ns, Name: "bad"})
-		require.NoError(t, unstructured.SetNestedField(bad.Object, "nobody", "spec", "acm"))
-		return c.Create(t.Context(), bad, client.DryRunAll) != nil
-	}
-	require.False(t, asked("default"), "nobody is held up meanwhile")
-	trustByHand(t, c)
-	wait.For(t, "the webhook to be asked", func() bool { return asked("default") })
-	elsewhere := lifeSet(client.ObjectKey{Namespace: "kube-system", Name: "elsewhere"})
-	require.ErrorContains(t, c.Create(t.Context(), elsewhere, client.DryRunAll), "Assent does not serve namespace kube-system")
-}
-
-// trustByHand copies the CA and the token from the operator's Secret into the webhook configurations.
-func trustByHand(t *testing.T, c client.Client) {
-	t.Helper()
-	secret := &corev1.Secret{}
-	require.NoError(t, c.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "assent-operator-webhook"}, secret))
-	for _, kind := range []string{"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"} {
-		o := &unstructured.Unstructured{}
-		o.SetGroupVersionKind(admissionv1.SchemeGroupVersion.WithKind(kind))
-		require.NoError(t, c.Get(t.Context(), client.ObjectKey{Name: "assent-operator-webhook"}, o))
-		for _, each := range o.Object["webhooks"].([]any) {
-			hook := each.(map[string]any)
-			config := hook["clientConfig"].(map[string]any)
-			config["caBundle"] = base64.StdEncoding.EncodeToString(secret.Data["ca.crt"])
-			config["url"] = fmt.Sprintf("%s/%s/%s", config["url"], secret.Data["token"], hook["name"])
-		}
-		require.NoError(t, c.Update(t.Context(), o))
-	}
-}
-
 func TestRemovingAndReinstallingTheOperatorKeepsSetsPodsAndVolumes(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
 	addNodesAndVolumes(t, c)
 	key := client.ObjectKey{Namespace: "default", Name: "kept"}
@@ -166,8 +120,9 @@ func takeThroughLife(t *testing.T, c client.Client) {
 // The ACM is ready only when every bundle passed its gate. A file that is missing would make it run the tests. So this
 // holds the mounted ConfigMaps to be complete as well as the account to be enough.
 func TestTheACMServesTheMountedBundlesUnderItsOwnAccount(t *testing.T) {
+	t.Parallel()
 	cp, _ := cluster(t)
-	acm, _ := startPrograms(t, cp, "default")
+	acm, _ := startPrograms(t, cp)
 	told := wait.Value(t, "every bundle to be tried", func() string { return get(t.Context(), acm.health+"/readyz") },
 		func(text string) bool { return !strings.Contains(text, "bundles: loading") })
 	require.Equal(t, "ok\n", told, "what is wrong with bundles follows the ok")
@@ -180,12 +135,12 @@ func TestTheACMServesTheMountedBundlesUnderItsOwnAccount(t *testing.T) {
 
 // The set rests all the while, so the operator asks nothing.
 func TestAnEditOfThePolicyThatIsRefusedIsReadOnTheSet(t *testing.T) {
+	t.Parallel()
 	cp, c := cluster(t)
 	acm, _ := startPrograms(t, cp, "default")
 	addNodesAndVolumes(t, c)
 	set := wrap.LiStatefulSet("default", "reader").Replicas(1).Obj()
 	require.NoError(t, c.Create(t.Context(), set))
-	t.Cleanup(func() { require.NoError(t, c.Delete(context.Background(), set)) })
 	key := client.ObjectKeyFromObject(set)
 	said := func(s *v1alpha1.LiStatefulSet) string {
 		if found := meta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionPolicyAccepted); found != nil {

@@ -26,6 +26,7 @@ import (
 )
 
 func TestTheInstalledACMAnswersNoStrangerAndApprovesNothingForPeople(t *testing.T) {
+	t.Parallel()
 	cp, _ := cluster(t)
 	acm, _ := startPrograms(t, cp, "default")
 	ask := func(shown credentials.TransportCredentials) (list, evaluate codes.Code) {

@@ -133,6 +133,7 @@ func (r reader) evict(pod string) error {
 }
 
 func TestComingFromAStatefulSet(t *testing.T) {
+	t.Parallel()
 	cp, c, _ := guarded(t)
 	addNodesAndVolumes(t, c)
 	t.Run("only the kind is changed and no webhook answers", func(t *testing.T) { newReader(t, cp, c).changesOnlyTheKind() })
@@ -145,19 +146,14 @@ func TestComingFromAStatefulSet(t *testing.T) {
 		r.starts("db", 3)
 		r.starts("strict", 1, "replicas: 3", "eviction: {pdb: DenyAll}")
 		t.Run("an autoscaler taints a node and is answered by the policy", func(t *testing.T) { newReader(t, cp, c).emptiesANode() })
-		for name, story := range map[string]func(reader){
+		sideBySide(t, func(t *testing.T) reader { return newReader(t, cp, c) }, map[string]func(reader){
 			"one Service for two sets and one for a single pod":        reader.sharesAService,
 			"a Service named as the set is used as it is":              reader.ownsTheService,
 			"a new chart version reaches pods and claims":              reader.upgradesAChart,
 			"what is in Git undoes a restart mark":                     reader.losesARestartMark,
 			"applying again changes nothing and leaves replicas alone": reader.appliesAgain,
 			"sleep and wake": reader.sleepsAndWakes,
-		} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				story(newReader(t, cp, c))
-			})
-		}
+		})
 	})
 	t.Run("nothing is evicted while the operator is away, or what the budget allows", func(t *testing.T) {
 		r := left

@@ -49,6 +49,7 @@ spec:
 )
 
 func TestTakeOverAndGiveBack(t *testing.T) {
+	t.Parallel()
 	cp, c, _ := guarded(t)
 	addNodesAndVolumes(t, c)
 	kubectl, err := cp.Binary("kubectl")
@@ -56,18 +57,13 @@ func TestTakeOverAndGiveBack(t *testing.T) {
 	path := strings.Join([]string{filepath.Dir(binary(t, "operator/cmd/kubectl-assent")), filepath.Dir(kubectl), os.Getenv("PATH")}, ":")
 	t.Run("nothing begins without the operator", func(t *testing.T) { newMover(t, cp, c, path).waitsForTheOperator() })
 	startPrograms(t, cp, "default")
-	for name, test := range map[string]func(*mover){
+	sideBySide(t, func(t *testing.T) *mover { return newMover(t, cp, c, path) }, map[string]func(*mover){
 		"as the manual says":                  (*mover).followsTheManual,
 		"guarded with a crash at every write": (*mover).movesAGuardedSet,
 		"a set that never was a StatefulSet":  (*mover).givesBackASetWithServices,
 		"what others do meanwhile":            (*mover).isDisturbed,
 		"a pod that is not ready":             (*mover).takesOverAnUnreadyPod,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(newMover(t, cp, c, path))
-		})
-	}
+	})
 }
 
 func (m *mover) startStatefulSet() {

@@ -21,8 +21,9 @@ import (
 
 // The commands of docs/reference/exceptions/guards.md, with config/guards as it is shipped.
 func TestTargetsAndObserve(t *testing.T) {
-	cp := ownCluster(t, planeOptions())
-	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
+	t.Parallel()
+	cp, c := cluster(t)
+	address := freeAddress(t)
 	var held, observed *tenant
 	require.True(t, t.Run("with the operator", func(t *testing.T) {
 		operator := startOperator(t, cp, "default", address, "--leader-elect=false")

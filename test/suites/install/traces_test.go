@@ -4,7 +4,6 @@ package install_test
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,9 +27,6 @@ type traced struct {
 func TestOneTraceFollowsAPodFromTheEditToReadyThroughRestartsOfBothPrograms(t *testing.T) {
 	cp, c := cluster(t)
 	u := traced{newTenant(t, cp, c), tracingtest.Start(t)}
-	t.Cleanup(func() { // other tests drain the nodes
-		require.NoError(t, c.DeleteAllOf(context.Background(), &v1alpha1.LiStatefulSet{}, client.InNamespace(u.ns)))
-	})
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", u.receiver.URL)
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "50")
 	runPrograms := func(t *testing.T) {

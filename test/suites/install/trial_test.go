@@ -61,6 +61,7 @@ type mixedCluster struct {
 }
 
 func TestTrial(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile(filepath.Join(repository, "docs", "start/trial.md"))
 	require.NoError(t, err)
 	inGit, err := os.ReadFile(filepath.Join(repository, "docs", "guard/gitops.md"))
@@ -69,7 +70,7 @@ func TestTrial(t *testing.T) {
 		regexp.MustCompile(`(?m)^kubectl assent .*`).FindAllString(string(page)+string(inGit), -1))
 
 	options := planeOptions()
-	options.KwokStages = strings.Replace(membersOnLoopback, `trimPrefix "db-" .metadata.name`, `regexReplaceAll "^.*-" .metadata.name ""`, 1)
+	options.KwokStages = anyMembersOnLoopback
 	const tenantsOfMixedCluster = 16
 	s := newSizedCluster(t, options, tenantsOfMixedCluster)
 	cp, c, address := s.cp, s.c, freeAddress(t)

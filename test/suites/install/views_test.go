@@ -87,8 +87,9 @@ type viewer struct {
 
 // TestViewsAgreeWithTheAPIServer crosses each way to guard with each mode, a suspension, and an operator that is down.
 func TestViewsAgreeWithTheAPIServer(t *testing.T) {
-	cp := ownCluster(t, planeOptions())
-	c, address := installed(t, cp, "crd", "guards", "default"), freeAddress(t)
+	t.Parallel()
+	cp, c := cluster(t)
+	address := freeAddress(t)
 	kubectl, err := cp.Binary("kubectl")
 	require.NoError(t, err)
 	path := strings.Join([]string{filepath.Dir(binary(t, "operator/cmd/kubectl-assent")), filepath.Dir(kubectl), os.Getenv("PATH")}, ":")

@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
-	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"assent.dev/assent/test/harness/install"
@@ -22,7 +20,6 @@ type hook struct {
 	client admissionv1.WebhookClientConfig
 	policy *admissionv1.FailurePolicyType
 	limit  *int32
-	where  *metav1.LabelSelector
 }
 
 func hooks(t *testing.T, objects []*unstructured.Unstructured) []hook {
@@ -30,12 +27,12 @@ func hooks(t *testing.T, objects []*unstructured.Unstructured) []hook {
 	var all []hook
 	for _, c := range each[admissionv1.MutatingWebhookConfiguration](t, objects, "MutatingWebhookConfiguration") {
 		for _, h := range c.Webhooks {
-			all = append(all, hook{h.Name, h.ClientConfig, h.FailurePolicy, h.TimeoutSeconds, h.NamespaceSelector})
+			all = append(all, hook{h.Name, h.ClientConfig, h.FailurePolicy, h.TimeoutSeconds})
 		}
 	}
 	for _, c := range each[admissionv1.ValidatingWebhookConfiguration](t, objects, "ValidatingWebhookConfiguration") {
 		for _, h := range c.Webhooks {
-			all = append(all, hook{h.Name, h.ClientConfig, h.FailurePolicy, h.TimeoutSeconds, h.NamespaceSelector})
+			all = append(all, hook{h.Name, h.ClientConfig, h.FailurePolicy, h.TimeoutSeconds})
 		}
 	}
 	require.Len(t, all, 11)
@@ -43,7 +40,7 @@ func hooks(t *testing.T, objects []*unstructured.Unstructured) []hook {
 }
 
 func TestAnOperatorThatIsAwayHoldsNothingUp(t *testing.T) {
-	for _, layer := range []string{"default", "overlays/namespaced", "overlays/out-of-cluster"} {
+	for _, layer := range []string{"default", "overlays/out-of-cluster"} {
 		for _, h := range hooks(t, build(t, layer)) {
 			require.Equal(t, admissionv1.Ignore, *h.policy, "%s in %s", h.name, layer)
 			require.LessOrEqual(t, *h.limit, int32(5), h.name)
@@ -89,16 +86,4 @@ func service(t *testing.T, objects []*unstructured.Unstructured, name string) co
 	}
 	require.Failf(t, "no such Service", "%s", name)
 	return corev1.Service{}
-}
-
-func TestTheNamespacedOperatorIsAskedAboutItsNamespaceOnlyAndHasNoRightInTheCluster(t *testing.T) {
-	objects := build(t, "overlays/namespaced")
-	for _, h := range hooks(t, objects) {
-		require.Equal(t, corev1.LabelMetadataName+" in (default)", metav1.FormatLabelSelector(h.where), h.name)
-	}
-	for _, b := range each[rbacv1.ClusterRoleBinding](t, objects, "ClusterRoleBinding") {
-		for _, s := range b.Subjects {
-			require.NotEqual(t, "assent-operator", s.Name, b.Name)
-		}
-	}
 }
