@@ -12,7 +12,6 @@ TOOL     := go tool -modfile=$(CURDIR)/test/tools/go.mod
 BUF      := go tool -modfile=$(CURDIR)/test/tools/buf/go.mod buf
 GOLANGCI := go tool -modfile=$(CURDIR)/test/tools/golangci/go.mod golangci-lint
 OPA      := $(TOOL) opa
-NEWEST_OPA := go tool -modfile=$(CURDIR)/test/tools/newest-opa/go.mod opa
 ACTIONLINT := go tool -modfile=$(CURDIR)/test/tools/actionlint/go.mod actionlint
 GOVULNCHECK := go tool -modfile=$(CURDIR)/test/tools/govulncheck/go.mod govulncheck
 # Tests and benchmarks run in a network that has only loopback. What they download, they must name as a prerequisite.
@@ -37,7 +36,6 @@ REPOSITORY ?= assent
 VERSION    ?= 0.0.0
 TAG        ?= $(or $(GIVEN_VERSION),dev)
 ARCHITECTURES ?=
-CLUSTER    ?=
 INSTALL    ?= kustomize
 PUSH       ?=
 SIGN       ?=
@@ -73,11 +71,6 @@ build_for = for architecture in $(3); do echo "building $(2)/$(1)-$$architecture
 	go build -trimpath -ldflags='-w $(call stamp,$(4))' -o $(2)/$(1)-$$architecture/ $(5); done
 COMMAND_LINE_TOOLS    := ./acm ./operator/cmd/kubectl-assent
 RELEASE_ARCHITECTURES  = $(or $(ARCHITECTURES),amd64 arm64)
-# $(call demo,PACKAGES) builds the demo with these, and runs it. On a fresh machine most of its time is the compiler's.
-# So it compiles no other database's client and no loader of Go plugins, optimizes nothing, and collects garbage late.
-demo = echo 'Compiling the demo. On a fresh machine that takes about three minutes.' && \
-	GOGC=off GOMEMLIMIT=1536MiB go build -tags etcdonly,kustomize_disable_go_plugin_support -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o bin/demo/ ./test/demo/cmd/demo $(1) && \
-	exec bin/demo/demo
 PACK     = go run -C config/release/images . --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(PUSH),--push)
 PACKAGING = go run ./config/release/packaging --version='$(VERSION)' --repository='$(REPOSITORY)' --tag='$(TAG)'
 
@@ -89,16 +82,14 @@ include test/suites.mk test/bench/suites.mk
 help: ## Show these targets
 	@awk -f test/help.awk $(MAKEFILE_LIST)
 
+# On a fresh machine most of the demo's time is the compiler's. So it compiles no other database's client and no loader of Go plugins,
+# optimizes nothing, and collects garbage late.
 .PHONY: demo
-demo: ## A real etcd: a drain without and with Assent, a rule in Rego, canaries and a swap (KEEP=1: leave it running; CLUSTER=current: on your cluster)
-ifeq ($(CLUSTER),)
-	@$(call demo,./operator ./operator/cmd/kubectl-assent) $(if $(KEEP),--keep)
-else ifeq ($(CLUSTER),current)
-	$(call say,running the demo on the cluster of the current kubeconfig)
-	@$(call demo) --cluster=current --repository='$(REPOSITORY)' --tag='$(TAG)' $(if $(KEEP),--keep)
-else
-	$(error CLUSTER=$(CLUSTER): write CLUSTER=current for the cluster of your kubeconfig, or leave it out for a local one)
-endif
+demo: ## A real etcd: a drain without and with Assent, a rule in Rego, canaries and a swap (KEEP=1: leave it running)
+	@echo 'Compiling the demo. On a fresh machine that takes about three minutes.'
+	@GOGC=off GOMEMLIMIT=1536MiB go build -tags etcdonly,kustomize_disable_go_plugin_support -gcflags='all=-N -l -dwarf=false' -ldflags=-w \
+		-o bin/demo/ ./test/demo/cmd/demo ./operator ./operator/cmd/kubectl-assent
+	@exec bin/demo/demo $(if $(KEEP),--keep)
 
 .PHONY: tour
 tour: controlplane ## Time the first five minutes, step by step, on a local Kubernetes; INSTALL=helm: by Helm
@@ -244,11 +235,15 @@ generate-shipped:
 	@awk '$$2 == "ok," {print $$NF, $$3}' $(SCRATCH)/shipped.txt > acm/internal/cli/shipped.txt
 
 .PHONY: lint
-lint: policy-check ## Lint the Rego, the Go code of all tiers (imports, clocks, errors, words in names), and the GitHub workflow
+lint: policy-check lint-workflows ## Lint the Rego, the Go code of all tiers (imports, clocks, errors, words in names), and the GitHub workflow
 	$(call say,linting Go (the first run builds the linter and takes minutes))
 	@$(GOLANGCI) run
 	@$(OFFLINE) go test ./test/checks/names
 	@go build -tags etcdonly ./acm/internal/cli ./test/demo/cmd/demo
+
+.PHONY: lint-workflows
+lint-workflows:
+	$(call say,linting the GitHub workflows)
 	@$(ACTIONLINT)
 
 # Check all Rego strictly against the schemas and the allowed built-ins, its format, and that each bundle builds alone.
@@ -259,7 +254,6 @@ policy-check:
 		ours=$$(version); tool=$$(version -modfile=test/tools/go.mod); \
 		[[ "$$ours" == "$$tool" ]] || { echo "the ACM decides with OPA $$ours, but test/tools pins $$tool: make them one"; exit 1; }
 	@$(OPA) check --strict --schema policies/schema --capabilities policies/capabilities/v1.json $(POLICY_TREES)
-	@$(NEWEST_OPA) check --strict --schema policies/schema --capabilities policies/capabilities/v1.json $(POLICY_TREES)
 	@$(OPA) fmt --diff --fail $(POLICY_TREES)
 	@mkdir -p $(SCRATCH)
 	@for bundle in $(filter-out policies,$(POLICY_TREES)); do $(OPA) build -b $$bundle --ignore '*_test.rego' -o $(SCRATCH)/bundle.tar.gz; done

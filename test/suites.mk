@@ -160,10 +160,10 @@ test-integration.packaging: controlplane
 	$(call say,the same release twice)
 	@go test -C config/release/images -tags release -count=1 -timeout 90m $(TESTFLAGS) .
 
-# make tour with kustomize and with Helm, and make demo CLUSTER=current.
+# make tour with kustomize and with Helm.
 test-integration.tour: integration-tools controlplane
-	$(call say,the quick start and the demo on an existing cluster)
-	@$(GOTEST) -tier systems ./test/suites/e2e -- -timeout 45m -run '^Test(Tour|CurrentCluster)' $(TESTFLAGS)
+	$(call say,the quick start)
+	@$(GOTEST) -tier systems ./test/suites/e2e -- -timeout 45m -run '^TestTour' $(TESTFLAGS)
 
 # The tests of our own test tools, and the benchmarks at their smallest size.
 test-integration.tools: integration-tools controlplane
@@ -275,7 +275,7 @@ test-nodes.cloudnative-pg: node-tools controlplane
 RELEASE_PARTS := ci labeled seeds one-of-each race oldest-tour
 
 # With the commit itself as the base, .ci/run adds no system for the last change. The next part has them all.
-test-all.ci:
+test-all.ci: generate-proto lint-workflows
 	@ASSENT_BASE=HEAD .ci/run
 test-all.labeled:
 	@$(MAKE) test-systems.labeled APP="$$(.ci/systems others)"

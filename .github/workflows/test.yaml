@@ -32,7 +32,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The tests of upgrades build the released commits.
+          # The tests of upgrades build the last release.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare

@@ -60,7 +60,7 @@ func (c checkout) calls() []string {
 }
 
 func TestCI(t *testing.T) {
-	fixed := []string{"make test TESTFLAGS=-count=1", "make verify", "make test-integration", "make test-integration SUITE=upgrade"}
+	fixed := []string{"make test TESTFLAGS=-count=1", "make verify -o generate-proto -o lint-workflows", "make test-integration", "make test-integration SUITE=upgrade"}
 	const labeled = "make test-systems SUITE=labeled APP=etcd redis postgresql"
 	const servers = "make test-systems SUITE=servers APP="
 
@@ -89,6 +89,21 @@ func TestCI(t *testing.T) {
 			c.commit("docs/README.md")
 			c.mustRun(script)
 			require.Contains(t, c.calls(), servers+"kafka")
+		})
+	}
+	for changed, verify := range map[string]string{
+		"proto/acm/v1/acm.proto":       "make verify -o lint-workflows",
+		"proto/acm/v1/acm.pb.go":       "make verify -o lint-workflows",
+		"test/tools/buf/go.mod":        "make verify -o lint-workflows",
+		".github/workflows/test.yaml":  "make verify -o generate-proto",
+		"test/tools/actionlint/go.mod": "make verify -o generate-proto",
+		"Makefile":                     "make verify",
+	} {
+		t.Run("a tool runs after a change of "+changed, func(t *testing.T) {
+			c := newCheckout(t)
+			c.commit(changed)
+			c.mustRun(".ci/run")
+			require.Contains(t, c.calls(), verify)
 		})
 	}
 	t.Run("an unknown base is refused", func(t *testing.T) {
