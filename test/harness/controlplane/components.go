@@ -131,6 +131,9 @@ func (c *ControlPlane) startControllerManager() (*component, error) {
 		"--use-service-account-credentials=true", "--kube-api-qps=2000", "--kube-api-burst=4000",
 		// Volumes are bound on events; this is how soon a missed one is made up for (default 15s).
 		"--pvclaimbinder-sync-period=1s")
+	if c.o.NodesStayReady {
+		args = append(args, "--node-monitor-grace-period=24h")
+	}
 	return c.start("kube-controller-manager", append(args, c.o.ControllerManagerArgs...)...)
 }
 
@@ -149,10 +152,14 @@ func (c *ControlPlane) startKwok() (*component, error) {
 	if err := os.WriteFile(config, []byte(kwokStages+c.o.KwokStages), 0o600); err != nil {
 		return nil, fmt.Errorf("writing kwok's stages: %w", err)
 	}
+	// Without a Lease, the node lifecycle controller would evict everything after a minute. 0 turns Leases off.
+	leaseSeconds := "40"
+	if c.o.NodesStayReady {
+		leaseSeconds = "0"
+	}
 	return c.start("kwok", "--kubeconfig="+c.kubeconfig, "--config="+config,
 		"--manage-nodes-with-annotation-selector="+FakeNodeAnnotation+"="+FakeNodeValue,
-		// Off by default; without a heartbeat the node lifecycle controller would evict everything after a minute.
-		"--node-lease-duration-seconds=40",
+		"--node-lease-duration-seconds="+leaseSeconds,
 		"--cidr="+podRange, "--server-address=127.0.0.1:"+c.port(kwokPort), "--node-ip=127.0.0.1")
 }
 

@@ -35,6 +35,10 @@ type Options struct {
 	APIServerArgs []string
 	// ControllerManagerArgs are the same for kube-controller-manager.
 	ControllerManagerArgs []string
+	// Env has further variables for all components.
+	Env []string
+	// NodesStayReady spares the Nodes their heartbeats, which cost a tenth of a core for 300 of them. No Node ever becomes unreachable.
+	NodesStayReady bool
 	// KwokStages are further stages for kwok: YAML documents, each after a line "---".
 	KwokStages string
 }

@@ -32,6 +32,7 @@ func (c *ControlPlane) start(name string, args ...string) (*component, error) {
 	defer func() { _ = log.Close() }() // the child keeps its own handle, and ours wrote nothing
 	cmd := exec.Command(filepath.Join(c.programs, name), args...)
 	cmd.Dir = c.dir
+	cmd.Env = append(os.Environ(), c.o.Env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	running, err := child.Start(cmd)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -69,12 +70,11 @@ func clusterWithStages(t *testing.T, kwokStages string) (*controlplane.ControlPl
 	select {
 	case taken = <-idleClusters:
 		t.Cleanup(func() { giveBack(t, taken) })
+		require.NoError(t, os.RemoveAll(kubectlCache(taken.cp)))
 		require.NoError(t, taken.cp.Restore(t.Context(), taken.installation, kwokStages))
 	default:
 		options := planeOptions()
 		options.KwokStages = kwokStages
-		// If a node returns under its old name, kwok 0.8 may stop renewing the Leases of all nodes. No story waits for a Lease to expire.
-		options.ControllerManagerArgs = append(options.ControllerManagerArgs, "--node-monitor-grace-period=1h")
 		var err error
 		taken.cp, err = controlplane.Start(t.Context(), options)
 		require.NoError(t, err)
@@ -84,6 +84,11 @@ func clusterWithStages(t *testing.T, kwokStages string) (*controlplane.ControlPl
 		require.NoError(t, err)
 	}
 	return taken.cp, installed(t, taken.cp)
+}
+
+// kubectlCache is where the stories on a cluster share what kubectl has discovered.
+func kubectlCache(cp *controlplane.ControlPlane) string {
+	return filepath.Join(cp.Dir(), "kubectl-cache")
 }
 
 // giveBack keeps the cluster for the next test, unless this one has failed and may have broken it.
@@ -111,7 +116,9 @@ func ownCluster(t *testing.T, options controlplane.Options) *controlplane.Contro
 // planeOptions: owner references are checked as strict clusters do, so that a missing right to set finalizers shows.
 func planeOptions() controlplane.Options {
 	return controlplane.Options{
-		ControllerManager: true, Scheduler: true, Kwok: true,
+		ControllerManager: true, Scheduler: true, Kwok: true, NodesStayReady: true,
+		// The clusters keep the cores busy together. A component with one thread spends a tenth less on waking the others.
+		Env:           []string{"GOMAXPROCS=1"},
 		APIServerArgs: []string{"--enable-admission-plugins=OwnerReferencesPermissionEnforcement"},
 		// That controller only writes warnings about types into a status, which nothing reads, and takes seconds for them.
 		ControllerManagerArgs: []string{"--controllers=*,-validatingadmissionpolicy-status-controller"},

@@ -18,6 +18,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/version"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -127,7 +129,7 @@ func (u *tenant) try(stdin string, args ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	cmd := exec.Command(path, append([]string{"--kubeconfig", u.cp.Kubeconfig(), "-n", u.ns}, args...)...)
+	cmd := exec.Command(path, append([]string{"--kubeconfig", u.cp.Kubeconfig(), "--cache-dir", kubectlCache(u.cp), "-n", u.ns}, args...)...)
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
@@ -308,5 +310,11 @@ func (u *tenant) crashes(pod, reason string) {
 // awaitsHold waits until the API server refuses a user the deletion of the pod.
 func (u *tenant) awaitsHold(user, pod string) {
 	u.Helper()
-	u.prints("delete pod "+pod+" --dry-run=server --as-group=system:masters --as="+user, heldText)
+	config := u.cp.Config()
+	config.Impersonate = rest.ImpersonationConfig{UserName: user, Groups: []string{"system:masters"}}
+	pods := typedcorev1.NewForConfigOrDie(config).Pods(u.ns)
+	refusal := func() string {
+		return fmt.Sprint(pods.Delete(u.Context(), pod, metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}))
+	}
+	u.watches(heldText, refusal, func(said string) bool { return strings.Contains(said, heldText) })
 }

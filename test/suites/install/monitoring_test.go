@@ -30,7 +30,7 @@ import (
 	"assent.dev/assent/test/harness/wait"
 )
 
-// watched is a tenant with Assent and a Prometheus. Its control plane is its own: what other tests leave behind is not at rest.
+// watched is a tenant with Assent and a Prometheus. Its control plane is its own, since it installs Assent as the manual says.
 type watched struct {
 	*tenant
 	prometheus    prometheusServer

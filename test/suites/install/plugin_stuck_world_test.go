@@ -9,17 +9,27 @@ import (
 	"strings"
 
 	"github.com/stretchr/testify/require"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/test/harness/wait"
 )
 
 const screenRows, screenColumns = 24, 100
 
 // editor gives a user the role edit in the namespace, and returns the flag to act as that user.
 func (u *onCall) editor() string {
-	u.kubectl("create rolebinding on-call --clusterrole=edit --user=editor")
-	u.prints("auth can-i patch lss --as=editor", "yes")
+	require.NoError(u, u.tenant.c.Create(u.Context(), &rbacv1.RoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Namespace: u.ns, Name: "on-call"},
+		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "edit"},
+		Subjects:   []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: "editor"}},
+	}))
+	wait.For(u.T, "the role edit", func() bool {
+		return allowed(u.T, u.tenant.c, authorizationv1.SubjectAccessReviewSpec{User: "editor"}, parse(u.T, "patch assent.dev/listatefulsets "+u.ns))
+	})
 	return " --as=editor"
 }
 
@@ -30,7 +40,7 @@ var firstWay = regexp.MustCompile(`(?m)^  Way out (?s:.*?)^ +(?:kubectl|printf|:
 func (u *onCall) asksWhy(subject string, exit int, cause string, patterns ...string) string {
 	u.Helper()
 	if cause != "NotGuarded" { // no stand-in has a status then
-		u.prints("get lss -o jsonpath={..status.cause.code}", cause)
+		u.watches("the cause "+cause, u.causes, func(codes string) bool { return strings.Contains(codes, cause) })
 	}
 	beginning := `^Waiting (helps|may help|seldom helps|does not help): .*\n(  \S.*\n)*?  Cause +(\S+/\S+: )?` + regexp.QuoteMeta(cause) + `\b`
 	answer := u.says("kubectl assent why "+subject, exit, append(patterns, beginning)...)
@@ -39,6 +49,19 @@ func (u *onCall) asksWhy(subject string, exit int, cause string, patterns ...str
 	}
 	require.NotContains(u, answer, "Observe")
 	return answer
+}
+
+// causes returns the code of each set's status.cause.
+func (u *onCall) causes() string {
+	sets := &v1alpha1.LiStatefulSetList{}
+	require.NoError(u, u.tenant.c.List(u.Context(), sets, client.InNamespace(u.ns)))
+	var codes []string
+	for _, set := range sets.Items {
+		if set.Status.Cause != nil {
+			codes = append(codes, set.Status.Cause.Code)
+		}
+	}
+	return strings.Join(codes, " ")
 }
 
 // takesFirstWay runs the first command of an answer, which must fit one screen. Variables are for the shell.
@@ -78,7 +101,11 @@ func (u *onCall) staysGuarded() {
 	set := &v1alpha1.LiStatefulSet{}
 	require.NoError(u, u.tenant.c.Get(u.Context(), client.ObjectKey{Namespace: u.ns, Name: "db"}, set))
 	require.Nil(u, set.DeletionTimestamp)
-	require.NotContains(u, u.kubectl("get policies.assent.dev -o jsonpath={..spec.mode}"), "Observe")
+	policies := &v1alpha1.PolicyList{}
+	require.NoError(u, u.tenant.c.List(u.Context(), policies, client.InNamespace(u.ns)))
+	for _, policy := range policies.Items {
+		require.NotEqual(u, "Observe", string(policy.Spec.Mode), policy.Name)
+	}
 	if set.Spec.Guards != nil {
 		u.awaitsHold(statefulSetController, "db-0")
 	}

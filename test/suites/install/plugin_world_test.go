@@ -184,7 +184,8 @@ func (u *onCall) newImage() {
 func (u *onCall) shell(script string) *exec.Cmd {
 	cmd := exec.Command("bash", "-ec", script)
 	cmd.Dir = u.dir
-	cmd.Env = []string{"PATH=" + u.dir + ":" + u.path, "HOME=" + u.dir, "KUBECONFIG=" + filepath.Join(u.dir, "kubeconfig"), "TERM=xterm"}
+	cmd.Env = []string{"PATH=" + u.dir + ":" + u.path, "HOME=" + u.dir, "KUBECONFIG=" + filepath.Join(u.dir, "kubeconfig"), "TERM=xterm",
+		"KUBECACHEDIR=" + kubectlCache(u.tenant.cp), "GOGC=" + os.Getenv("GOGC")}
 	return cmd
 }
 

@@ -4,7 +4,6 @@ package install_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -55,9 +54,6 @@ func takeOverManual(t *testing.T, language string) (blocks []string) {
 
 func newMover(t *testing.T, cp *controlplane.ControlPlane, admin client.Client, path string) *mover {
 	m := &mover{T: t, admin: admin, ns: live.Namespace(t, admin), dir: t.TempDir(), path: path}
-	t.Cleanup(func() { // other tests drain the nodes
-		require.NoError(t, admin.Delete(context.Background(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: m.ns}}))
-	})
 	m.create(&rbacv1.Role{}, takeOverManual(t, "yaml")[0])
 	m.create(&rbacv1.RoleBinding{}, `{metadata: {name: mover}, roleRef: {kind: Role, name: assent-take-over}, subjects: [{kind: User, name: mover}]}`)
 	for i := range 2 {
