@@ -1,10 +1,9 @@
-// Command demo shows Assent on three real etcd members under writes. On a local control plane it plays the package story, and on the user's
-// cluster the package current. It ends with a table, and fails if the run does not bear out what it has said.
+// Command demo shows Assent on three real etcd members under writes. It plays the package story on a local control plane.
+// It ends with a table, and fails if the run does not bear out what it has said.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -14,8 +13,8 @@ import (
 )
 
 type options struct {
-	root, programs, cluster, repository, tag string
-	keep                                     bool
+	root, programs string
+	keep           bool
 }
 
 func main() {
@@ -23,9 +22,6 @@ func main() {
 	flag.BoolVar(&o.keep, "keep", false, "leave everything running at the end, to explore, until Ctrl-C")
 	flag.StringVar(&o.root, "root", ".", "root of the repository")
 	flag.StringVar(&o.programs, "programs", "bin/demo", "folder for the operator and the ACM; what is current there is not built again")
-	flag.StringVar(&o.cluster, "cluster", "local", "local: start a control plane on this machine; current: use the current context of the kubeconfig")
-	flag.StringVar(&o.repository, "repository", "assent", "for a current cluster without Assent: the images are REPOSITORY/operator:TAG and REPOSITORY/acm:TAG")
-	flag.StringVar(&o.tag, "tag", "dev", "tag of those images")
 	flag.Parse()
 	if err := run(o); err != nil {
 		fmt.Fprintf(os.Stderr, "\nThe demo failed: %v\n", err)
@@ -44,15 +40,8 @@ func run(o options) (err error) {
 	if o.programs, err = filepath.Abs(o.programs); err != nil {
 		return fmt.Errorf("finding the folder for the programs: %w", err)
 	}
-	switch {
-	case flag.NArg() > 0:
-		return fmt.Errorf("%q is no flag; write for example --cluster=current", flag.Arg(0))
-	case o.repository == "" || o.tag == "":
-		return errors.New("--repository and --tag must not be empty; write for example --repository=registry.example.com/assent --tag=1.0")
-	case o.cluster == "local":
-		return onLocal(ctx, o)
-	case o.cluster == "current":
-		return onCurrent(ctx, o)
+	if flag.NArg() > 0 {
+		return fmt.Errorf("%q is no flag; write for example --keep", flag.Arg(0))
 	}
-	return fmt.Errorf("--cluster is %q; write local, or current for the current context of your kubeconfig", o.cluster)
+	return onLocal(ctx, o)
 }
