@@ -3,7 +3,7 @@
 # A client can write the mark itself. A rule cannot tell who wrote it, and knows no secret that it could share with the webhook.
 #
 # An eviction names its pod and shows no label of it. So each set of the namespace is a parameter, and the pod's name decides.
-# Conditions run once for each parameter, and a selector only once. Hence the mark is a label too. Earlier operators only annotate.
+# Conditions run once for each parameter, and a selector only once. Hence the mark is a label too. The probe of these rules has only the annotation.
 # Evictions are everybody's, hence failurePolicy Ignore: see pods.yaml.
 #
 # The operator's own evictions are marked. It learns whether a rule holds, and whether the webhook answers, by a dry run of the Revision

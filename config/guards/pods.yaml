@@ -88,6 +88,7 @@ spec:
     - expression: "variables.probe || !variables.byController || !variables.guarded || variables.lost"
       reason: Forbidden
       message: "Assent deletes this pod once its policy approves; see: kubectl get op"
+    # The operator 0.1.0 stops detaching PVCs if the message lacks its last four words. They must stay while upgrades from 0.1.0 are supported.
     - expression: "!variables.probe || !variables.guarded"
       messageExpression: >-
         'statefulSetControllers=[' + variables.statefulSetControllers + '] otherControllers=[' + variables.otherControllers + '] with claims and evictions'

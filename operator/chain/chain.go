@@ -51,10 +51,6 @@ type (
 	PolicyStatus = acmrequest.PolicyStatus
 	// PolicyLookup is whether an ACM has a policy.
 	PolicyLookup = acmrequest.PolicyLookup
-	// Standing is the former name of PolicyStatus.
-	//
-	// Deprecated: Use PolicyStatus.
-	Standing = PolicyStatus
 )
 
 // Options of a chain. All fields but Inherited, Leads, RunAction, Namespaces, Drainers, Guard, RebuildsRefused, Targets, Suspension, Installation, Rights, Parallel, RestAtAnySize, Events, Metrics and Tracer are needed.
@@ -196,8 +192,4 @@ func webhookAt(path string, o Options) http.Handler {
 func Encode(cluster string, q Question) *acmv1.EvaluateRequest { return acm.Encode(cluster, q) }
 
 // Decode converts an ACM's response to the Answer for the request. A response that does not fit the request becomes a failure.
-func Decode(r *acmv1.EvaluateResponse, q Question) Answer {
-	answer := acm.Decode(r, q)
-	answer.Epoch = r.GetEpoch()
-	return answer
-}
+func Decode(r *acmv1.EvaluateResponse, q Question) Answer { return acm.Decode(r, q) }

@@ -118,7 +118,7 @@ func (c *watchful) Create(ctx context.Context, o client.Object, opts ...client.C
 }
 
 func (c *watchful) Delete(ctx context.Context, o client.Object, opts ...client.DeleteOption) error {
-	if pod, ok := o.(*corev1.Pod); ok && pod.Status.Phase != corev1.PodFailed && pod.Labels[v1alpha1.LabelPlaceFor] == "" {
+	if pod, ok := o.(*corev1.Pod); ok && pod.Status.Phase != corev1.PodFailed {
 		s := c.w.statefulPod(pod.Name)
 		require.NotNil(c.w, s.Spec.Grant, "deleting %s without a grant", pod.Name)
 		require.Equal(c.w, c.w.session, s.Spec.Grant.Session)
@@ -130,7 +130,7 @@ func (c *watchful) Delete(ctx context.Context, o client.Object, opts ...client.D
 		}
 	}
 	err := c.Client.Delete(ctx, o, opts...)
-	if pod, ok := o.(*corev1.Pod); ok && err == nil && pod.Labels[v1alpha1.LabelPlaceFor] == "" {
+	if pod, ok := o.(*corev1.Pod); ok && err == nil {
 		c.w.deleted = append(c.w.deleted, pod.Name)
 	}
 	return err

@@ -18,8 +18,6 @@ const (
 	LabelRestart = "assent.dev/restart"
 	// LabelOperationType: the type of an Operation.
 	LabelOperationType = "assent.dev/operation-type"
-	// LabelPlaceFor: the application of a placeholder Pod that an earlier release created. The operator deletes such Pods.
-	LabelPlaceFor = "assent.dev/place-for"
 )
 
 // Annotations that users set.

@@ -119,8 +119,8 @@ func ask(number uint64) acmrequest.Question {
 	}
 }
 
-func approve(r *acmv1.EvaluateRequest, epoch int64) *acmv1.EvaluateResponse {
-	return &acmv1.EvaluateResponse{SessionId: r.GetSession().GetId(), RequestNumber: r.GetRequestNumber(), Epoch: epoch, Decisions: []*acmv1.Decision{{
+func approve(r *acmv1.EvaluateRequest) *acmv1.EvaluateResponse {
+	return &acmv1.EvaluateResponse{SessionId: r.GetSession().GetId(), RequestNumber: r.GetRequestNumber(), Decisions: []*acmv1.Decision{{
 		DecisionId: "d", Operation: r.GetInstances()[0].GetOperation(), Pod: r.GetInstances()[0].GetPod(), Stage: r.GetInstances()[0].GetStage(),
 		Verdict: acmv1.Verdict_VERDICT_APPROVE, ExpiresAfter: durationpb.New(30 * time.Second),
 	}}}
@@ -143,7 +143,7 @@ func TestAnApprovalComesBackAsAsked(t *testing.T) {
 	var seen *acmv1.EvaluateRequest
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 		seen = r
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}), clock.RealClock{})
 	c.Ask(ask(7))
 	a := take(t, c)
@@ -168,7 +168,7 @@ func TestALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 		close(asked)
 		<-release
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}), clk)
 	c.Ask(ask(1)) // returns at once: the worker is free
 	<-asked
@@ -185,7 +185,7 @@ func TestTheAnswerToAReplacedQuestionIsDropped(t *testing.T) {
 		if r.GetRequestNumber() == 1 {
 			<-first
 		}
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}), clock.RealClock{})
 	c.Ask(ask(1))
 	c.Ask(ask(2))
@@ -211,7 +211,7 @@ func TestAnAnswerForAnotherQuestionOrWithoutReasonsIsMalformed(t *testing.T) {
 	for name, how := range spoil {
 		t.Run(name, func(t *testing.T) {
 			c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-				response := approve(r, 1)
+				response := approve(r)
 				how(response)
 				return response, nil
 			}}), clock.RealClock{})
@@ -226,7 +226,7 @@ func TestAnAnswerForAnotherQuestionOrWithoutReasonsIsMalformed(t *testing.T) {
 func TestAReplicaThatDoesNotDecideIsFollowedByAnother(t *testing.T) {
 	var calls atomic.Int32
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-		response := approve(r, 1)
+		response := approve(r)
 		if calls.Add(1) == 1 {
 			response.Decisions[0].Verdict = acmv1.Verdict_VERDICT_DEFER
 			response.Decisions[0].Reasons = []*acmv1.Reason{{Code: acmrequest.CodeNotDeciding}}
@@ -251,7 +251,7 @@ func TestAnUnknownACMIsNamedTogetherWithTheKnown(t *testing.T) {
 func TestHowThePolicyStandsIsHeardWithAnswersAndByItself(t *testing.T) {
 	long := "etcd/policy.rego:7: " + strings.Repeat("ä", acmv1.MaxBundleError)
 	s := &scripted{notifications: make(chan *acmv1.WatchResponse), evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-		response := approve(r, 1)
+		response := approve(r)
 		response.BundleError = long
 		return response, nil
 	}}

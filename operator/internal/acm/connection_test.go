@@ -28,7 +28,7 @@ import (
 )
 
 func approving(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-	return approve(r, 1), nil
+	return approve(r), nil
 }
 
 func filesIn(dir string) Files {
@@ -45,7 +45,7 @@ func TestTheOperatorShowsItsCertificateAndAsksNobodyElse(t *testing.T) {
 	address := serve(t, &scripted{evaluate: func(ctx context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 		p, _ := peer.FromContext(ctx)
 		caller = p.AuthInfo.(credentials.TLSInfo).State.PeerCertificates[0].Subject.CommonName
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}, grpc.Creds(shown))
 	c := newClientWith(t, address, clock.RealClock{}, filesIn(ours), longTimeout)
 	c.Ask(ask(1))
@@ -97,7 +97,7 @@ func TestTheACMKnowsHowLongItHas(t *testing.T) {
 		if until, ok := ctx.Deadline(); ok {
 			left = time.Until(until)
 		}
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}), clock.RealClock{})
 	c.Ask(ask(1))
 	require.Empty(t, take(t, c).Failure)
@@ -280,7 +280,7 @@ func TestReplacingTheReplicasOneAfterAnotherLosesNoDecision(t *testing.T) {
 	begin := func(number int32) replica {
 		return serveAt(t, fmt.Sprintf("127.0.0.%d:%s", 10+number, port), &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 			asked[number].Add(1)
-			response := approve(r, 1)
+			response := approve(r)
 			if holder.Load() != number {
 				response.Decisions[0].Verdict = acmv1.Verdict_VERDICT_DEFER
 				response.Decisions[0].Reasons = []*acmv1.Reason{{Code: acmrequest.CodeNotDeciding}}

@@ -2,7 +2,6 @@ package acm
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -24,12 +23,7 @@ func (p Policies) PreviewDrain(ctx context.Context, condition drainable.Conditio
 	defer cancel()
 	request := p.previewRequest(set, v1alpha1.Disrupt, pod)
 	request.Enforced = condition == drainable.IfEnforced
-	response, err := p.sendPreview(transport.AsBackground(ctx), set, request)
-	isOfObserve := func(d *acmv1.Decision) bool { return observeWarning(d) != nil }
-	if request.GetEnforced() && slices.ContainsFunc(response.GetDecisions(), isOfObserve) {
-		return drainable.Preview{Failure: "it is of an earlier release, and cannot preview mode Enforce"}
-	}
-	return drainPreviewOf(response, err)
+	return drainPreviewOf(p.sendPreview(transport.AsBackground(ctx), set, request))
 }
 
 func drainPreviewOf(response *acmv1.PreviewResponse, err error) drainable.Preview {

@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"assent.dev/assent/operator/api/connection"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/policy"
@@ -79,9 +78,6 @@ func (p Policies) See(ctx context.Context, set *v1alpha1.LiStatefulSet) policy.S
 
 func memberOf(m *acmv1.MemberSight) v1alpha1.PolicyMember {
 	timedOut := m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_TIMEOUT
-	if m.GetKind() == acmv1.ProblemKind_PROBLEM_KIND_UNSPECIFIED { // an older ACM
-		timedOut = connection.TimedOut(m.GetProblem())
-	}
 	return v1alpha1.PolicyMember{Pod: m.GetPod(), Visible: m.GetProblem() == "", Message: acmv1.CutBundleError(m.GetProblem()), TimedOut: timedOut}
 }
 

@@ -40,7 +40,7 @@ func newFleet(t *testing.T, replicas int, timeout time.Duration) *fleet {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			return approve(r, 1), nil
+			return approve(r), nil
 		}})
 		_, port, _ = net.SplitHostPort(r.address) //nolint:errcheck // a listener's address has a port
 		f.replicas, addresses = append(f.replicas, r), append(addresses, host)

@@ -44,9 +44,3 @@ var admissionErrorText = regexp.MustCompile(`admission webhook "[^"]*" denied th
 func RefusedByAdmission(err error) bool {
 	return err != nil && admissionErrorText.MatchString(err.Error())
 }
-
-// MayNotEvict reports whether RBAC has refused an eviction, as it does under the role of an earlier release.
-// The text is that of the API server's authorizer.
-func MayNotEvict(err error) bool {
-	return apierrors.IsForbidden(err) && !RefusedByAdmission(err) && strings.Contains(err.Error(), `cannot create resource "pods/eviction"`)
-}

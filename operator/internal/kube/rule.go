@@ -18,12 +18,10 @@ import (
 // Rule is the setting of the admission policy assent-guarded-pods: the users who may not delete a guarded Pod.
 type Rule struct {
 	StatefulSetControllers, OtherControllers []string
-	// Old is true if the policy is of a release without rules for PVCs and evictions.
-	Old bool
 }
 
 // ruleAnswer matches the message with which config/guards/pods.yaml refuses a probe.
-var ruleAnswer = regexp.MustCompile(`statefulSetControllers=\[(.*)\] otherControllers=\[(.*)\]( with claims and evictions)?`)
+var ruleAnswer = regexp.MustCompile(`statefulSetControllers=\[(.*)\] otherControllers=\[(.*)\]`)
 
 // ReadRule returns the rule that is in force, which it finds out by a dry run. It returns nil without the admission policy.
 func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, error) {
@@ -34,8 +32,8 @@ func ReadRule(ctx context.Context, c client.Writer, namespace string) (*Rule, er
 //
 // A StatefulSet may need HoldByPod too. Up to 1.37, an API server stops watching StatefulSets when the admission policy is deleted, and does
 // not begin again when it comes back (ensureParamsForPolicyLocked in k8s.io/apiserver starts a shared informer only once).
-func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (hold v1alpha1.Hold, old bool, err error) {
-	hold = v1alpha1.HoldByOwner
+func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (v1alpha1.Hold, error) {
+	hold := v1alpha1.HoldByOwner
 	rule, err := probeRule(ctx, c, metav1.ObjectMeta{
 		Namespace: w.GetNamespace(), OwnerReferences: []metav1.OwnerReference{w.AsOwner()}, Labels: map[string]string{appsv1.StatefulSetPodNameLabel: ""},
 	})
@@ -44,9 +42,9 @@ func HoldOf(ctx context.Context, c client.Writer, w *guard.Workload) (hold v1alp
 		rule, err = ReadRule(ctx, c, w.GetNamespace())
 	}
 	if rule == nil {
-		return "", false, err
+		return "", err
 	}
-	return hold, rule.Old, nil
+	return hold, nil
 }
 
 // probeRule creates an object with a Pod's labels or owner in a dry run, and reads the Rule from the refusal. It returns nil if the
@@ -61,5 +59,5 @@ func probeRule(ctx context.Context, c client.Writer, like metav1.ObjectMeta) (*R
 	if lists == nil {
 		return nil, fmt.Errorf("asking for the admission policy assent-guarded-pods by a dry run: %w", err)
 	}
-	return &Rule{StatefulSetControllers: strings.Split(lists[1], ","), OtherControllers: strings.Split(lists[2], ","), Old: lists[3] == ""}, nil
+	return &Rule{StatefulSetControllers: strings.Split(lists[1], ","), OtherControllers: strings.Split(lists[2], ",")}, nil
 }

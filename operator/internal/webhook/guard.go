@@ -85,7 +85,7 @@ func (o Options) warnOfWeaknesses(ctx context.Context, old, w *guard.Workload) [
 	return added
 }
 
-// warnOfAdmissionPolicies returns a warning if the admission policies that hold deletes and evictions are missing, outdated or
+// warnOfAdmissionPolicies returns a warning if the admission policies that hold deletes and evictions are missing or
 // suspended. It returns none if they cannot be probed.
 func (o Options) warnOfAdmissionPolicies(ctx context.Context, namespace string) []string {
 	if o.Installation.IsTrial() { // they hold nothing in a trial
@@ -99,8 +99,6 @@ func (o Options) warnOfAdmissionPolicies(ctx context.Context, namespace string) 
 		return []string{guard.SuspendedText}
 	case rule == nil:
 		return []string{guard.NoRule}
-	case rule.Old:
-		return []string{guard.OldRules}
 	}
 	problem, err := kube.EvictionProblem(ctx, o.Writer, namespace, "", v1alpha1.HoldByOwner)
 	if err != nil || problem == "" {

@@ -109,7 +109,7 @@ func (c *Controller) probeAdmission(ctx context.Context, in *plan.Input) (err er
 	if w.PolicyHold() != "" {
 		return c.probePolicyHold(ctx, in)
 	}
-	in.Hold, in.OldRules, err = kube.HoldOf(ctx, c.deps.Writer, w)
+	in.Hold, err = kube.HoldOf(ctx, c.deps.Writer, w)
 	if err != nil {
 		return err
 	}

@@ -82,22 +82,21 @@ func (c *Controller) probePolicyHold(ctx context.Context, in *plan.Input) error 
 
 // writeAnnotations tells the admission policies about the workload's Policy.
 func (c *Controller) writeAnnotations(ctx context.Context, w *plan.Workload, p plan.Plan) error {
-	err := c.annotate(ctx, w, v1alpha1.AnnotationObserved, p.Annotation)
-	if kube.IsRefused(err) {
-		why := fmt.Sprintf("the mode cannot change, because the API server refuses the annotation %s: %v", v1alpha1.AnnotationObserved, err)
-		event.Emit(c.deps.Events, w.Edited(), event.ReasonGuardIncomplete, why)
-		return errors.New(why) // not wrapped: it is no refusal of the stand-in or of a Pod
+	if err := c.annotate(ctx, w, v1alpha1.AnnotationObserved, p.Annotation); err != nil {
+		return c.reportRefusal(w, "the mode", v1alpha1.AnnotationObserved, err)
 	}
-	if err != nil {
+	err := c.annotate(ctx, w, v1alpha1.AnnotationUnansweredByPDB, p.UnansweredByPDB)
+	return c.reportRefusal(w, "eviction.unanswered", v1alpha1.AnnotationUnansweredByPDB, err)
+}
+
+// reportRefusal emits an Event if the API server has refused the annotation of a Policy's setting. It returns other errors unchanged.
+func (c *Controller) reportRefusal(w *plan.Workload, setting, key string, err error) error {
+	if !kube.IsRefused(err) {
 		return err
 	}
-	err = c.annotate(ctx, w, v1alpha1.AnnotationUnansweredByPDB, p.UnansweredByPDB)
-	if kube.IsRefused(err) { // config/guards of an earlier release does that, and the guard works without the annotation
-		event.Emit(c.deps.Events, w.Edited(), event.ReasonGuardIncomplete, fmt.Sprintf(
-			"a change of the Policy's eviction.unanswered has no effect, because the API server refuses the annotation %s: %v", v1alpha1.AnnotationUnansweredByPDB, err))
-		return nil
-	}
-	return err
+	why := fmt.Sprintf("%s cannot change, because the API server refuses the annotation %s: %v", setting, key, err)
+	event.Emit(c.deps.Events, w.Edited(), event.ReasonGuardIncomplete, why)
+	return errors.New(why) // not wrapped: it is no refusal of the stand-in or of a Pod
 }
 
 // annotate sets an annotation of the workload, or removes it if the value is "". It does nothing for nil.

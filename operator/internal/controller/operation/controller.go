@@ -91,8 +91,6 @@ type application struct {
 	lastDecisions map[plan.Ref]plan.LastDecision
 	// policyStatus as last heard in this leadership term; nil before.
 	policyStatus *acmrequest.PolicyStatus
-	// placeholdersDeleted is true once deletePlaceholders has succeeded.
-	placeholdersDeleted bool
 	// dryRuns by Revision, for the targets of open updates.
 	dryRuns map[string]dryRun
 	// templates by revision, for open updates. Inputs share the map, so it is replaced and never modified.
@@ -232,12 +230,6 @@ func (c *Controller) readAndPlan(ctx context.Context, name types.NamespacedName,
 	}
 	if err := c.readTemplates(ctx, &in, app); err != nil {
 		return in, plan.Plan{}, err
-	}
-	if !app.placeholdersDeleted {
-		if err := c.deletePlaceholders(ctx, name); err != nil {
-			return in, plan.Plan{}, err
-		}
-		app.placeholdersDeleted = true
 	}
 	in.LastDecisions = app.lastDecisions
 	in.PolicyStatus = app.policyStatus

@@ -28,7 +28,7 @@ func (e evictionRefused) Error() string { return e.reason.Message }
 func (e evictionRefused) Unwrap() error { return apierrors.NewTooManyRequests(e.reason.Message, 0) }
 
 // evictPod removes the Pod through the Eviction API, so that the users' PDBs and the cluster's admission rules apply. It deletes the Pod
-// instead if only the set's own PDB refuses, or if the operator may not evict.
+// instead if only the set's own PDB refuses.
 func (c *Controller) evictPod(ctx context.Context, pods *kube.Pods, in plan.Input) error {
 	var gracePeriod *int64
 	asked, err := draining.EvictionOf(in.StatefulPod)
@@ -45,10 +45,9 @@ func (c *Controller) evictPod(ctx context.Context, pods *kube.Pods, in plan.Inpu
 		if err := c.checkPDBRefusal(ctx, in); err != nil {
 			return err
 		}
-	case !kube.MayNotEvict(err):
-		return err
+		return pods.DeletePod(ctx, in.Pod, gracePeriod)
 	}
-	return pods.DeletePod(ctx, in.Pod, gracePeriod)
+	return err
 }
 
 // checkPDBRefusal returns nil if the set's own PDB has caused the refusal, and the other PDBs allow the eviction. Otherwise it returns

@@ -27,10 +27,6 @@ type Question struct {
 	Number uint64
 	// State is the request without the fields above. Nobody changes it once it is made.
 	State *acmv1.EvaluateRequest
-	// Term, Age and MaxUnavailable repeat State, for released users of package chain. The operator does not read them.
-	Term           int64
-	Age            time.Duration
-	MaxUnavailable int32
 }
 
 // Answer is the result of a request: decisions, or a failure.
@@ -50,8 +46,6 @@ type Answer struct {
 	Problem string
 	// TakesOmitted is true if the ACM reads the request's summary of idle blocks.
 	TakesOmitted bool
-	// Epoch is that of the response, for released users of chain.Decode. The operator does not read it.
-	Epoch int64
 }
 
 // PolicyStatus is what an ACM says of a policy.

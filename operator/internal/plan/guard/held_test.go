@@ -90,9 +90,9 @@ func TestDetachPVCs(t *testing.T) {
 	}
 	require.Len(t, Make(in).Detached, 3)
 	require.Empty(t, Make(in).Detached[2].To.OwnerReferences)
-	in.OldRules = true
+	in.Hold = ""
 	require.Len(t, settle(t, &in).Detached, 2, "the controller would hand the surplus pod's claim over again and again")
-	require.Equal(t, OldRules, in.Set.Spec.Guards.Problem)
+	require.Equal(t, NoRule, in.Set.Spec.Guards.Problem)
 	require.Empty(t, in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
 }
 

@@ -42,8 +42,6 @@ type Input struct {
 	Policy acmrequest.PolicyLookup
 	// Hold is how the API server would hold the pods; empty when the admission policy is not installed.
 	Hold v1alpha1.Hold
-	// OldRules is true if the admission policies are of a release that held neither PVCs nor evictions.
-	OldRules bool
 	// NoPolicyRules is true if the admission policies support neither spec.targets nor mode Observe.
 	NoPolicyRules bool
 	// EvictionProblem is why evictions would not wait for the policy; empty when they would.
@@ -246,14 +244,12 @@ func (in *Input) describeMissingPart() string {
 		return NoPolicyRules
 	case in.Hold == "":
 		return NoRule
-	case in.OldRules:
-		return OldRules
 	}
 	return in.EvictionProblem
 }
 
 // holdsPVCs reports whether the API server keeps Pods from owning their PVCs.
-func (in *Input) holdsPVCs() bool { return in.Hold != "" && !in.OldRules && !in.NoPolicyRules }
+func (in *Input) holdsPVCs() bool { return in.Hold != "" && !in.NoPolicyRules }
 
 // hadPolicy reports whether the stored stand-in says that its policy was found.
 func (in *Input) hadPolicy() bool { return in.Set.StandsIn() && in.Set.Spec.Guards.PolicyFound }

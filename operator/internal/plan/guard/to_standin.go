@@ -24,10 +24,6 @@ import (
 const NoRule = "the admission policy assent-guarded-pods is not installed, so controllers delete pods without an approval; " +
 	"run: kubectl apply --server-side -k config/guards"
 
-// OldRules is the problem of a cluster whose admission policies are older than the operator.
-const OldRules = "config/guards is of an earlier release, so a held scale-in can lose a volume, and evictions pass while the operator is away; " +
-	"run: kubectl apply --server-side -k config/guards"
-
 // NoPolicyRules is the problem of a cluster whose admission policies know no Policy.
 const NoPolicyRules = "config/guards is missing or of an earlier release, so the API server does not follow spec.targets, spec.holds or mode Observe; " +
 	"run: kubectl apply --server-side -k config/guards"

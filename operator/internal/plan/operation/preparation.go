@@ -102,14 +102,13 @@ func (snap *snapshot) concernsActions(before, next *v1alpha1.OperationStatus) bo
 	return !slices.EqualFunc(before.Instances, next.Instances, samePreparation)
 }
 
-// preparationDiffers reports whether needsSince or maxPreparing has changed. The CRD of an earlier release drops needsSince, so its
-// absence alone is worth a write only where Policies show that the CRDs are new.
-func (snap *snapshot) preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {
+// preparationDiffers reports whether needsSince or maxPreparing has changed.
+func preparationDiffers(stored, next *v1alpha1.OperationStatus) bool {
 	for n := range stored.Instances {
 		a := &stored.Instances[n]
 		b := &next.Instances[n]
 		same := a.MaxPreparing == b.MaxPreparing && maps.EqualFunc(a.NeedsSince, b.NeedsSince, func(x, y metav1.Time) bool { return x.Equal(&y) })
-		if !same && (len(a.NeedsSince) > 0 || snap.in.Policy != nil || snap.in.RunsActions) {
+		if !same {
 			return true
 		}
 	}

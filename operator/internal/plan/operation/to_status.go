@@ -45,7 +45,7 @@ func (snap *snapshot) planStatuses(p *Plan) {
 			continue
 		}
 		next := snap.statusOf(op, snap.byOperation[op.Name])
-		if !statusDiffers(&op.Status, &next) && !snap.preparationDiffers(&op.Status, &next) && !snap.messageIsOutdated(&op.Status, &next) {
+		if !statusDiffers(&op.Status, &next) && !preparationDiffers(&op.Status, &next) && !snap.messageIsOutdated(&op.Status, &next) {
 			continue
 		}
 		if snap.isShortLived(op, &next) {
@@ -360,19 +360,12 @@ func statusDiffers(a, b *v1alpha1.OperationStatus) bool {
 	return false
 }
 
-// sameCodes reports whether the reasons have the same codes, kinds and meanings, and agree in whether a policy gave them. It does not
-// compare an author or a meaning that is not stored, since the CRD of an earlier release drops those fields.
+// sameCodes reports whether the reasons have the same codes, kinds and meanings, and agree in whether a policy gave them.
 func sameCodes(stored, next []v1alpha1.Reason) bool {
 	return slices.EqualFunc(stored, next, func(x, y v1alpha1.Reason) bool {
-		if x.Code != y.Code {
-			return false
-		}
-		if x.Author == "" {
-			return true
-		}
 		sameHolder := x.Code != acmrequest.CodeNodeTurn || x.Subject == y.Subject
-		sameMeaning := x.Ends == "" || (x.Ends == y.Ends && x.Setting == y.Setting && sameHolder)
-		return acmrequest.ByPolicy(x) == acmrequest.ByPolicy(y) && x.Kind == y.Kind && sameMeaning
+		sameMeaning := x.Kind == y.Kind && x.Ends == y.Ends && x.Setting == y.Setting
+		return x.Code == y.Code && acmrequest.ByPolicy(x) == acmrequest.ByPolicy(y) && sameMeaning && sameHolder
 	})
 }
 

@@ -65,7 +65,7 @@ type trackedRebuild struct {
 	pvcs    []string
 	// last is the progress at the last read.
 	last rebuild.Progress
-	// refusal is the reason for which the rebuild was refused. It is set once the command has withdrawn the request.
+	// refusal is the reason for which the rebuild was refused.
 	refusal string
 	// started is true once its PVCs may be deleted.
 	started bool

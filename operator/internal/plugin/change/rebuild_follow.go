@@ -107,8 +107,7 @@ func (r Rebuilder) describeUnfinished(f *trackedRebuild) string {
 		f.pod, r.participle(), why, watch, cancel, r.describeRestoreAnyway(f))
 }
 
-// pollRebuilds reads the rebuilds once, prints what is new, and withdraws refused requests. It returns the failures of the rebuilds that have
-// just ended.
+// pollRebuilds reads the rebuilds once, and prints what is new. It returns the failures of the rebuilds that have just ended.
 func (r Rebuilder) pollRebuilds(ctx context.Context, rebuilds []*trackedRebuild) (failures []error, err error) {
 	set, err := r.readSet(ctx)
 	if err != nil {
@@ -140,9 +139,7 @@ func (r Rebuilder) pollRebuilds(ctx context.Context, rebuilds []*trackedRebuild)
 				failures = append(failures, err)
 			}
 		case progress.State == rebuild.Refused && !r.Cancel && rebuild.IsRequested(s.Spec.Rebuild):
-			if err := r.withdrawRequest(ctx, set, f, progress); err != nil {
-				return failures, err
-			}
+			f.refusal = cmp.Or(f.refusal, messageWithCode(progress)) // the operator cancels it next
 		case f.refusal == "":
 			r.printProgress(f, s, progress)
 		}
@@ -158,19 +155,6 @@ func isAmongReplicas(set *snapshot.Set, pod string) bool {
 		}
 	}
 	return false
-}
-
-// withdrawRequest cancels a refused rebuild. The operator does that too, unless it is of an earlier release.
-func (r Rebuilder) withdrawRequest(ctx context.Context, set *snapshot.Set, f *trackedRebuild, progress rebuild.Progress) error {
-	if f.refusal != "" {
-		return nil
-	}
-	f.request = &rebuild.Request{ID: f.id, Cancel: true}
-	if err := r.writeRequests(ctx, set, f); err != nil {
-		return err
-	}
-	f.refusal = messageWithCode(progress)
-	return nil
 }
 
 func messageWithCode(p rebuild.Progress) string {

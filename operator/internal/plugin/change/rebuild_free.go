@@ -111,7 +111,7 @@ func (r Rebuilder) freeByOperator(ctx context.Context, request rebuild.FreeReque
 		r.removeAnnotation(context.WithoutCancel(ctx), standIn, rebuild.FreeAnnotation)
 	}
 	if err != nil {
-		return rebuild.FreeAnswer{}, fmt.Errorf("the operator has not answered the request to free PVs, and may be down or of an earlier release: %w", err)
+		return rebuild.FreeAnswer{}, fmt.Errorf("the operator has not answered the request to free PVs, and may be down: %w", err)
 	}
 	return *stored.Answer, nil
 }
