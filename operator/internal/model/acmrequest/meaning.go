@@ -1,8 +1,6 @@
 package acmrequest
 
 import (
-	"strings"
-
 	"assent.dev/assent/operator/api/v1alpha1"
 )
 
@@ -16,29 +14,14 @@ type Meaning struct {
 // OutageAccepted are the checks of a Policy that lets a set go although it can never spare a pod.
 const OutageAccepted = `{"restart":{"outage":"unavoidable"}}`
 
-// MeaningOf returns what the reason's rule declares. For a reason from an earlier ACM or bundle, it returns what that code has meant.
+// MeaningOf returns what the reason's rule declares. A final reason needs a decision, even if another ACM does not say so.
 func MeaningOf(r v1alpha1.Reason) Meaning {
-	declared := Meaning{Ends: r.Ends, Cost: r.Cost, Setting: r.Setting}
-	switch {
-	case !ByPolicy(r) && (r.Code == CodePaused || r.Code == CodeOwnerBusy):
+	if !ByPolicy(r) && (r.Code == CodePaused || r.Code == CodeOwnerBusy) {
 		return Meaning{Ends: v1alpha1.EndsAsPlanned}
-	case !ByPolicy(r), r.Cost != "":
-		return declared
 	}
-	m, isReleased := releasedMeanings[r.Code]
-	if strings.HasPrefix(r.Code, "budget.") { // the rest is the name of a group
-		m, isReleased = releasedMeanings["budget.application"]
-	}
-	switch {
-	case r.Ends != "":
-		declared.Cost = m.Cost
-		return declared
-	case r.Kind == v1alpha1.KindFinal && isReleased:
-		return Meaning{Ends: v1alpha1.EndsWithDecision, Cost: m.Cost, Setting: OutageAccepted}
-	case r.Kind == v1alpha1.KindFinal:
-		return Meaning{Ends: v1alpha1.EndsWithDecision}
-	case r.Kind == v1alpha1.KindFloor: // no Policy lifts it
-		m.Setting = ""
+	m := Meaning{Ends: r.Ends, Cost: r.Cost, Setting: r.Setting}
+	if ByPolicy(r) && r.Kind == v1alpha1.KindFinal && r.Ends == "" {
+		m.Ends = v1alpha1.EndsWithDecision
 	}
 	return m
 }
