@@ -110,14 +110,17 @@ func portOf(pod *corev1.Pod) int32 {
 
 // toPod prefers a WebSocket, which proxies pass on, and falls back to SPDY. kubectl port-forward does the same.
 func (f *forward) toPod(request *rest.Request, port int32) (net.Conn, error) {
-	dialer, err := portforward.NewSPDYOverWebsocketDialerForStreaming(request.URL(), f.config)
+	websocket, err := portforward.NewSPDYOverWebsocketDialerForStreaming(request.URL(), f.config)
 	if err != nil {
 		return nil, err
 	}
-	tunnel, _, err := dialer.Dial(portforward.PortForwardProtocolV1Name)
-	if httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err) {
-		tunnel, err = f.bySPDY(request)
+	trips, upgrader, err := spdy.RoundTripperFor(f.config)
+	if err != nil {
+		return nil, err
 	}
+	plain := spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: trips}, http.MethodPost, request.URL())
+	isRefused := func(err error) bool { return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err) }
+	tunnel, _, err := portforward.NewFallbackDialerForStreaming(websocket, plain, isRefused).Dial(portforward.PortForwardProtocolV1Name)
 	if err != nil {
 		return nil, err
 	}
@@ -134,16 +137,6 @@ func (f *forward) toPod(request *rest.Request, port int32) (net.Conn, error) {
 	go pass(data, theirs)
 	go pass(theirs, data)
 	return ours, nil
-}
-
-func (f *forward) bySPDY(request *rest.Request) (httpstream.Connection, error) {
-	trips, upgrader, err := spdy.RoundTripperFor(f.config)
-	if err != nil {
-		return nil, err
-	}
-	dialer := spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: trips}, http.MethodPost, request.URL())
-	tunnel, _, err := dialer.Dial(portforward.PortForwardProtocolV1Name)
-	return tunnel, err
 }
 
 // openStreams opens one connection to the port. The kubelet connects once it has an error stream and a data stream with the same

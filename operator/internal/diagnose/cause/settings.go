@@ -9,6 +9,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/plan/drainable"
 )
 
 // The commands of this file write the setting that a rule names for its reason into the team's Policy. All other checks stay on.
@@ -63,26 +64,13 @@ func (s situation) isPassing(r v1alpha1.Reason) bool {
 
 // mergedSettings returns the reasons' settings as one object of checks.
 func mergedSettings(reasons []v1alpha1.Reason) map[string]any {
-	all := map[string]any{}
+	merged := "{}"
 	for _, r := range reasons {
-		var checks map[string]any
-		if json.Unmarshal([]byte(acmrequest.MeaningOf(r).Setting), &checks) == nil {
-			mergeInto(all, checks)
-		}
+		merged = drainable.MergeChecks(merged, acmrequest.MeaningOf(r).Setting)
 	}
-	return all
-}
-
-func mergeInto(whole, part map[string]any) {
-	for key, value := range part {
-		present, hasObject := whole[key].(map[string]any)
-		added, isObject := value.(map[string]any)
-		if hasObject && isObject {
-			mergeInto(present, added)
-		} else {
-			whole[key] = value
-		}
-	}
+	var checks map[string]any
+	_ = json.Unmarshal([]byte(merged), &checks) //nolint:errcheck // ReasonOf keeps only settings that are objects
+	return checks
 }
 
 // describeSetting returns a text such as "checks.actions.remove_members to true".

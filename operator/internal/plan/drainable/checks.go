@@ -1,33 +1,17 @@
 package drainable
 
-import "encoding/json"
+import (
+	"cmp"
 
-// MergeChecks returns the checks of a Policy with more checks on top, both as JSON objects. A text that is no object adds nothing.
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+)
+
+// MergeChecks returns the checks of a Policy with more checks on top, both as JSON objects. An empty text adds nothing.
+// A null stays, since the result is applied as a merge patch.
 func MergeChecks(checks, more string) string {
-	var below, above map[string]any
-	if json.Unmarshal([]byte(more), &above) != nil || above == nil {
-		return checks
-	}
-	if json.Unmarshal([]byte(checks), &below) != nil {
-		return more
-	}
-	merged, err := json.Marshal(mergeObjects(below, above))
+	merged, err := jsonpatch.MergeMergePatches([]byte(cmp.Or(checks, "{}")), []byte(more))
 	if err != nil {
 		return checks
 	}
 	return string(merged)
-}
-
-func mergeObjects(below, above map[string]any) map[string]any {
-	if below == nil {
-		return above
-	}
-	for key, value := range above {
-		if object, isObject := value.(map[string]any); isObject {
-			existing, _ := below[key].(map[string]any)
-			value = mergeObjects(existing, object)
-		}
-		below[key] = value
-	}
-	return below
 }
