@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/utils/clock"
 
-	"assent.dev/assent/operator/internal/plugin/change"
 	"assent.dev/assent/test/harness/child"
 )
 
@@ -41,9 +40,9 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "preview scale db --replicas 100001", want: "--replicas: give a number"},
 		{args: "preview update", want: "name a file, or - for standard input"},
 		{args: "preview update -f -", stdin: "kind: Secret\n---\n", want: "has no StatefulSet and no LiStatefulSet"},
-		{args: "preview update -f -", stdin: "kind: Secret\n---\n[a", want: "document 2"},
-		{args: "preview update -f -", stdin: strings.Repeat("#", change.LargestFile+1), want: "larger than 16 MiB"},
-		{args: "preview update -f first.yaml -f -", want: "-f first.yaml: "},
+		{args: "preview update -f -", stdin: "kind: Secret\n---\n[a", want: "error parsing STDIN"},
+		{args: "preview update -f -", stdin: "replicas: 3", want: "'Kind' is missing"},
+		{args: "preview update -f first.yaml -f -", want: `the path "first.yaml" does not exist`},
 		{args: "preview update -f - -n a", stdin: "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db, namespace: b}", want: "leave -n out"},
 		{args: "scan db", want: "choose with -n NAMESPACE, -A or -f FILE"},
 		{args: "scan -o xml", want: "write one of table, wide, json, yaml"},
@@ -75,7 +74,8 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "take-over", want: "as in: kubectl assent take-over db"},
 	} {
 		var out, said strings.Builder
-		p := &plugin{in: strings.NewReader(c.stdin), out: &out, err: &said, clock: clock.RealClock{}}
+		setStdin(t, c.stdin)
+		p := &plugin{in: os.Stdin, out: &out, err: &said, clock: clock.RealClock{}}
 		require.Equal(t, 1, run(t.Context(), strings.Fields("kubectl-assent "+c.args), p), c.args)
 		require.Contains(t, said.String(), c.want, c.args)
 		require.Empty(t, out.String(), c.args)

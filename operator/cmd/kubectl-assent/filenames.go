@@ -2,24 +2,21 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/cli-runtime/pkg/resource"
 
-	"assent.dev/assent/operator/internal/plugin/change"
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
-// filenames holds the flags -f and -R. They work as in kubectl apply (FilenameParam in k8s.io/cli-runtime).
+// filenames holds the flags -f and -R. kubectl's own library reads them.
 type filenames struct {
 	names     []string
 	recursive bool
@@ -32,11 +29,13 @@ func (f *filenames) addFlags(cmd *cobra.Command, usage string) {
 }
 
 // readSets returns the StatefulSets and LiStatefulSets of all files, in order. It fails if there are none.
-func (f filenames) readSets(ctx context.Context, stdin io.Reader) ([]*unstructured.Unstructured, error) {
+func (f filenames) readSets() ([]*unstructured.Unstructured, error) {
 	if len(f.names) == 0 {
 		return nil, errors.New("-f: name a file, or - for standard input")
 	}
-	all, err := f.readObjects(ctx, stdin, change.SetKinds)
+	all, err := f.readObjects(func(kind schema.GroupVersionKind) bool {
+		return kind == workload.StatefulSetKind || kind == v1alpha1.GroupVersion.WithKind("LiStatefulSet")
+	})
 	if err == nil && len(all) == 0 {
 		return nil, fmt.Errorf("-f %s: has no StatefulSet and no LiStatefulSet", strings.Join(f.names, ","))
 	}
@@ -44,83 +43,19 @@ func (f filenames) readSets(ctx context.Context, stdin io.Reader) ([]*unstructur
 }
 
 // readObjects returns the objects of the given kinds from all files, in order.
-func (f filenames) readObjects(ctx context.Context, stdin io.Reader, kinds change.KindFilter) (all []*unstructured.Unstructured, err error) {
-	for _, name := range f.names {
-		files, err := f.expandName(name)
-		if err != nil {
-			return nil, fmt.Errorf("-f %s: %w", name, err)
-		}
-		for _, file := range files {
-			objects, err := readManifests(ctx, file, stdin, kinds)
-			if err != nil {
-				return nil, fmt.Errorf("-f %s: %w", file, err)
-			}
-			all = append(all, objects...)
+func (f filenames) readObjects(isWanted func(schema.GroupVersionKind) bool) (all []*unstructured.Unstructured, err error) {
+	files := &resource.FilenameOptions{Filenames: f.names, Recursive: f.recursive}
+	infos, err := resource.NewLocalBuilder().Unstructured().FilenameParam(false, files).Flatten().Do().Infos()
+	if err != nil {
+		return nil, fmt.Errorf("-f: %w", err)
+	}
+	for _, info := range infos {
+		o, isObject := info.Object.(*unstructured.Unstructured)
+		if isObject && isWanted(o.GroupVersionKind()) {
+			all = append(all, o)
 		}
 	}
 	return all, nil
-}
-
-// expandName returns the files of a folder or a glob pattern. It returns any other name unchanged.
-func (f filenames) expandName(name string) (files []string, err error) {
-	paths := []string{name}
-	if name == "-" || isURL(name) {
-		return paths, nil
-	}
-	if _, statErr := os.Stat(name); statErr != nil {
-		paths, err = filepath.Glob(name)
-		if err != nil || len(paths) == 0 {
-			return nil, statErr
-		}
-	}
-	for _, top := range paths {
-		err = errors.Join(err, filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-			case d.IsDir() && path != top && !f.recursive:
-				return fs.SkipDir
-			case !d.IsDir() && (path == top || slices.Contains([]string{".json", ".yaml", ".yml"}, filepath.Ext(path))):
-				files = append(files, path)
-			}
-			return err
-		}))
-	}
-	return files, err
-}
-
-func isURL(name string) bool {
-	return strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://")
-}
-
-func readManifests(ctx context.Context, name string, stdin io.Reader, kinds change.KindFilter) ([]*unstructured.Unstructured, error) {
-	switch {
-	case name == "-":
-		return change.Manifests(stdin, kinds)
-	case isURL(name):
-		return downloadManifests(ctx, name, kinds)
-	}
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return change.Manifests(file, kinds)
-}
-
-func downloadManifests(ctx context.Context, url string, kinds change.KindFilter) ([]*unstructured.Unstructured, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answers with status %d", response.StatusCode)
-	}
-	return change.Manifests(response.Body, kinds)
 }
 
 // lastOfEach drops a manifest if a later one is for the same object, since the later one wins in kubectl apply.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -11,6 +12,20 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 )
+
+// setStdin replaces the process's standard input, from which kubectl's library reads the file "-".
+func setStdin(t *testing.T, text string) {
+	path := filepath.Join(t.TempDir(), "stdin")
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	file, err := os.Open(path)
+	require.NoError(t, err)
+	before := os.Stdin
+	os.Stdin = file
+	t.Cleanup(func() {
+		os.Stdin = before
+		require.NoError(t, file.Close())
+	})
+}
 
 func TestFilenames(t *testing.T) {
 	set := func(name string) string {
@@ -21,7 +36,7 @@ func TestFilenames(t *testing.T) {
 	saved := fstest.MapFS{}
 	for name, text := range map[string]string{
 		"chart/a.yaml": set("a"), "chart/b.json": "\ufeff" + set("b"), "chart/secret.yml": "kind: Secret", "chart/README.md": "[", "chart/more/c.yaml": set("c"),
-		"list.txt": "kind: List\nitems: [" + set("d") + ", null, {kind: List, items: [" + set("e") + "]}]",
+		"list.txt": "kind: List\nitems: [" + set("d") + ", " + set("e") + "]",
 		"typed":    "apiVersion: apps/v1\nkind: StatefulSetList\nitems: [{metadata: {name: f}}]",
 		"wide":     wide, "bad/x.yaml": "[",
 	} {
@@ -43,11 +58,12 @@ func TestFilenames(t *testing.T) {
 		{names: "chart chart/a.yaml", want: "b a"},
 		{names: "list.txt typed wide", want: "d e f wide"},
 		{names: server.URL + "/typed", want: "f"},
-		{names: server.URL + "/none", refused: "status 404"},
-		{names: "chart none", refused: "-f none: stat none: no such file"},
-		{names: "chart bad", refused: "-f bad/x.yaml: document 1"},
+		{names: server.URL + "/none", refused: "status code=404"},
+		{names: "chart none", refused: `the path "none" does not exist`},
+		{names: "chart bad", refused: "error parsing bad/x.yaml"},
 	} {
-		all, err := filenames{strings.Fields(c.names), c.recursive}.readSets(t.Context(), strings.NewReader(set("piped")))
+		setStdin(t, set("piped"))
+		all, err := filenames{strings.Fields(c.names), c.recursive}.readSets()
 		if c.refused != "" {
 			require.ErrorContains(t, err, c.refused)
 			continue

@@ -90,7 +90,7 @@ func (p *plugin) previewUpdateCommand() *cobra.Command {
 	}
 	from.addFlags(cmd, "files, folders or URLs with StatefulSets or LiStatefulSets; - is standard input")
 	p.withPreview(cmd, func(ctx context.Context, r *report.Reporter, s change.Simulator, _ []string) (*report.Preview, error) {
-		manifests, err := from.readSets(ctx, p.in)
+		manifests, err := from.readSets()
 		if err != nil {
 			return nil, err
 		}

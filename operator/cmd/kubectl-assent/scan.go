@@ -75,7 +75,7 @@ func (p *plugin) readScanInput(ctx context.Context, from filenames, allNamespace
 		}
 		return scan.Read(ctx, conn, kube.Probes(conn), conn.namespace, allNamespaces)
 	}
-	manifests, err := from.readObjects(ctx, p.in, scan.ReadsKind)
+	manifests, err := from.readObjects(scan.ReadsKind)
 	if err != nil {
 		return scan.Input{}, err
 	}
