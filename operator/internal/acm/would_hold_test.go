@@ -16,6 +16,7 @@ func TestPreviewed(t *testing.T) {
 	approved := func(code string) *acmv1.Decision {
 		return &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_APPROVE, Warnings: []*acmv1.Reason{{Code: code, Message: "x.keep: no: never"}}}
 	}
+	leaderLast := &acmv1.Reason{Code: "leader.last", Ends: acmv1.ReasonEndOf(string(v1alpha1.EndsByItself)), Cost: acmv1.ReasonCostOf(string(v1alpha1.CostsNothing))}
 	for name, c := range map[string]struct {
 		decision *acmv1.Decision
 		err      error
@@ -25,9 +26,9 @@ func TestPreviewed(t *testing.T) {
 		"would deny":                   {decision: approved("observe.would_deny"), want: "deny/x.keep/no: never"},
 		"would defer":                  {decision: approved("observe.would_defer"), want: "defer/x.keep/no: never"},
 		"full cap":                     {decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "cap.full"}}}, want: "defer/cap.full/"},
-		"a leader that only goes last": {decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "leader.last"}}}},
+		"a leader that only goes last": {decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{leaderLast}}},
 		"a lag beside that order": {
-			decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{{Code: "leader.last"}, {Code: "caught_up.lagging"}}},
+			decision: &acmv1.Decision{Verdict: acmv1.Verdict_VERDICT_DEFER, Reasons: []*acmv1.Reason{leaderLast, {Code: "caught_up.lagging"}}},
 			want:     "defer/caught_up.lagging/",
 		},
 		"late": {err: status.Error(codes.DeadlineExceeded, ""), want: "defer/acm.timeout/the ACM did not answer within 1s"},

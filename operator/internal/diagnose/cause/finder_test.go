@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/test/harness/wrap"
 )
 
 // rollout has three available pods. Each argument has the codes for which one of them waits, from db-0 up.
@@ -25,7 +26,7 @@ func rollout(codes ...string) *Input {
 	for i, list := range codes {
 		step := v1alpha1.InstanceStatus{Pod: fmt.Sprint("db-", i), State: v1alpha1.Waiting}
 		for code := range strings.FieldsSeq(list) {
-			step.Reasons = append(step.Reasons, v1alpha1.Reason{Code: code})
+			step.Reasons = append(step.Reasons, wrap.Reason(code))
 		}
 		op.Status.Instances = append(op.Status.Instances, step)
 	}
@@ -189,7 +190,10 @@ func TestWays(t *testing.T) {
 	t.Run("final hold offers a Policy", func(t *testing.T) {
 		for own, want := range map[bool]string{true: "patch policies.assent.dev", false: "kind: Policy"} {
 			in := rollout("quorum.majority").with(halfDone)
-			in.Operations[0].Status.Instances[0].Reasons[0].Kind = v1alpha1.KindFinal
+			final := &in.Operations[0].Status.Instances[0].Reasons[0]
+			final.Kind = v1alpha1.KindFinal
+			final.Ends = v1alpha1.EndsWithDecision
+			final.Setting = acmrequest.OutageAccepted
 			if own {
 				in.with(ownPolicy, stored("orders", "", "db"))
 				in.Set.Spec.Policy = "orders"

@@ -9,6 +9,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/test/harness/wrap"
 )
 
 const rebuildCommand = "kubectl assent rebuild db --pod db-2 -n shop"
@@ -113,7 +114,7 @@ func TestUnknownDataNamesTheConsent(t *testing.T) {
 func TestAFullDiskDoesNotHideTheConsent(t *testing.T) {
 	const consent = "kubectl assent rebuild db --pod db-2 --accept-data-loss -n shop"
 	dataUnknown := v1alpha1.Reason{Code: acmrequest.CodeRebuildDataUnknown, Author: v1alpha1.AuthorACM}
-	diskFails := v1alpha1.Reason{Code: codeDiskFails, Author: v1alpha1.AuthorPolicy}
+	diskFails := wrap.Reason(codeDiskFails)
 	fullDiskOfUnreadyPod := func(in *Input) {
 		down("")(in)
 		in.Unhealthy = map[string]Sickness{"db-2": {DiskFails: true}}
@@ -129,8 +130,8 @@ func TestAFullDiskDoesNotHideTheConsent(t *testing.T) {
 	}
 
 	for name, c := range map[string]Cause{
-		"a rule reports it":    causeOfRebuild([]v1alpha1.Reason{diskFails, dataUnknown, {Code: "shards.unknown"}}),
-		"the pod is not Ready": causeOfRebuild([]v1alpha1.Reason{{Code: "guard.data_unknown"}, dataUnknown}, fullDiskOfUnreadyPod),
+		"a rule reports it":    causeOfRebuild([]v1alpha1.Reason{diskFails, dataUnknown, wrap.Reason("shards.unknown")}),
+		"the pod is not Ready": causeOfRebuild([]v1alpha1.Reason{wrap.Reason("guard.data_unknown"), dataUnknown}, fullDiskOfUnreadyPod),
 	} {
 		t.Run(name, func(t *testing.T) {
 			ways := c.Ways()

@@ -373,7 +373,12 @@ func restartedInVain(in *Input) {
 
 func noRebuilds(in *Input) { in.RebuildsRefused = true }
 
-func ofFloor(in *Input) { in.Operations[0].Status.Instances[0].Reasons[0].Kind = v1alpha1.KindFloor }
+// ofFloor makes the first reason one of the floor. The ACM sends that without a setting, since no Policy lifts it.
+func ofFloor(in *Input) {
+	r := &in.Operations[0].Status.Instances[0].Reasons[0]
+	r.Kind = v1alpha1.KindFloor
+	r.Setting = ""
+}
 
 func topDown(in *Input) { in.TopDown = true }
 
@@ -389,9 +394,8 @@ func sick(s Sickness) func(*Input) {
 
 func TestTheFloorLeavesOnlyAsking(t *testing.T) {
 	for _, changes := range [][]func(*Input){{labeled}, {labeled, drained}, {ownPolicy}} {
-		in := rollout("window.freeze shop.backup").with(changes...)
+		in := rollout("window.freeze shop.backup").with(changes...).with(ofFloor)
 		step := Step{in.Operations[0], &in.Operations[0].Status.Instances[0]}
-		step.Reasons[0].Kind = v1alpha1.KindFloor
 		c := New(*in).RootCause("db-0", step)
 		first := firstForEditor(c)
 		require.True(t, first.OnlyReads || first.CallsOff, first.Command)

@@ -51,6 +51,7 @@ func TestIfEnforced(t *testing.T) {
 	})
 	t.Run("two voters are denied, though their rule only defers", func(t *testing.T) {
 		voters := Preview{Reasons: []v1alpha1.Reason{{Code: "quorum.majority", Author: v1alpha1.AuthorPolicy, Kind: v1alpha1.KindFinal}}}
+		voters.Reasons[0].Setting = `{"restart":{"outage":"unavoidable"}}`
 		require.JSONEq(t, `{"restart": {"outage": "unavoidable"}}`, IfEnforced.OfPod(idleSet(), "db-0", v1alpha1.Reason{}, voters).Checks)
 	})
 	t.Run("a lagging replica does not hide a denial", func(t *testing.T) {

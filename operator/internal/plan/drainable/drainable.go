@@ -11,7 +11,6 @@ import (
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/drainability"
 	"assent.dev/assent/operator/internal/model/pdb"
-	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // Preview is the ACM's answer about the drain of one pod.
@@ -29,7 +28,7 @@ type Preview struct {
 
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.
 func (c Condition) OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p Preview) drainability.Finding {
-	holds := p.LastingReasons(workload.FactsOf(set).Owned)
+	holds := p.LastingReasons()
 	if obstacleWouldLast(obstacle) {
 		holds = append(holds, obstacle)
 	}
@@ -91,16 +90,14 @@ func (p Preview) failureText() string {
 }
 
 // LastingReasons returns the reasons that would remain after the waits and preparations of a healthy drain.
-func (p Preview) LastingReasons(hasOwner bool) []v1alpha1.Reason {
+func (p Preview) LastingReasons() []v1alpha1.Reason {
 	var planned, others []v1alpha1.Reason
 	unexplainedNeeds := len(p.Needs)
 	for _, r := range p.Reasons {
-		// An earlier ACM declares nothing, so only a need or the set's owner shows that somebody hands over.
-		isLookedAfter := r.Ends != "" || len(p.Needs) > 0 || hasOwner
 		switch {
 		case acmrequest.MeaningOf(r).OnlyOrders():
 			// This reason ends by itself in a drain, even without a need.
-		case acmrequest.PassesInHealthyDrain(r) && isLookedAfter:
+		case acmrequest.PassesInHealthyDrain(r):
 			// This reason ends with a handover. All such reasons together count as only one of the needs.
 			unexplainedNeeds = min(unexplainedNeeds, p.needsBeside(r))
 		case isPlanned(r):

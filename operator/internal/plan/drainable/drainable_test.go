@@ -12,6 +12,7 @@ import (
 	"assent.dev/assent/operator/api/guarding"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/drainability"
+	"assent.dev/assent/test/harness/wrap"
 )
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
@@ -48,7 +49,9 @@ func with(set *v1alpha1.LiStatefulSet, f drainability.Finding) *v1alpha1.LiState
 func deferred(needs int, codes ...string) Preview {
 	p := Preview{Needs: slices.Repeat([]string{"leader.transfer"}, needs)}
 	for _, code := range codes {
-		p.Reasons = append(p.Reasons, v1alpha1.Reason{Code: code, Message: "why"})
+		r := wrap.Reason(code)
+		r.Message = "why"
+		p.Reasons = append(p.Reasons, r)
 	}
 	return p
 }
@@ -81,7 +84,7 @@ func TestOfPod(t *testing.T) {
 		"approved":                    {want: "True Approved "},
 		"goes_last":                   {preview: deferred(0, "leader.settling", "primary.last"), want: "True Approved "},
 		"handover":                    {preview: deferred(1, "leader.transfer_first", "shards.transfer_first"), want: "True Approved "},
-		"handover_without_need":       {preview: deferred(0, "leader.transfer_first"), want: "False Held leader.transfer_first"},
+		"undeclared_handover":         {preview: declared("leader.transfer_first", ""), want: "False Held leader.transfer_first"},
 		"handover_and_lag":            {preview: deferred(1, "caught_up.lagging", "leader.transfer_first"), want: "False Held caught_up.lagging"},
 		"own_preparation":             {preview: deferred(1, "team.evict_leaders"), want: "True Approved "},
 		"own_preparation_and_window":  {preview: deferred(1, "team.evict_leaders", "window.closed"), want: "False PlannedHold window.closed"},

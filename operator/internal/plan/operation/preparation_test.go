@@ -81,10 +81,10 @@ func TestPreparation(t *testing.T) {
 			require.Equal(t, noon.Add(time.Minute), sent.PreparedUntil.AsTime())
 		}
 	})
-	t.Run("a CRD that drops the times costs no writes", func(t *testing.T) {
+	t.Run("missing times are written", func(t *testing.T) {
 		w := begin()
 		w.Operations[0].Status.Instances[0].NeedsSince = nil
-		require.Empty(t, w.step().Statuses)
+		require.Len(t, w.step().Statuses, 1)
 	})
 	t.Run("a change of needs is urgent", func(t *testing.T) {
 		w := begin()

@@ -7,13 +7,15 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/test/harness/wrap"
 )
 
 // deferredFor returns a deferral by shipped rules, or by the ACM for cap.preparing.
 func deferredFor(codes ...string) LastDecision {
 	last := LastDecision{Verdict: acmrequest.Defer}
 	for _, code := range codes {
-		r := v1alpha1.Reason{Code: code, Author: v1alpha1.AuthorPolicy}
+		r := wrap.Reason(code)
+		r.Author = v1alpha1.AuthorPolicy
 		if code == acmrequest.CodePreparing {
 			r.Author = v1alpha1.AuthorACM
 		}

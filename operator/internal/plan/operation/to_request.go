@@ -122,9 +122,6 @@ func (snap *snapshot) buildRequest(p *Plan) {
 		q.Sets = append(q.Sets, snap.requestSet(n))
 		q.Caps = append(q.Caps, wireCap(n, snap.caps.sets[n]))
 	}
-	p.Request.Term = snap.in.Term
-	p.Request.Age = snap.in.Age
-	p.Request.MaxUnavailable = q.ApplicationMaxUnavailable
 	live := map[string]bool{}
 	for _, i := range snap.instances {
 		if i.status.state.Ended() {

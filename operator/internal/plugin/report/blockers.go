@@ -9,7 +9,6 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/cause"
-	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/drainable"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
@@ -36,13 +35,10 @@ func (r *Reporter) Blockers(ctx context.Context, sets []*snapshot.Set, nodes []s
 		return nil, errors.New("no verdicts from the ACM: " + strings.Join(preview.Lacks, "; "))
 	}
 	for _, a := range preview.Applications {
-		isOwned := slices.ContainsFunc(sets, func(s *snapshot.Set) bool {
-			return s.Namespace == a.Namespace && s.ApplicationName() == a.Name && workload.FactsOf(s.LiStatefulSet).Owned
-		})
 		isNamed := map[string]bool{}
 		for _, s := range a.Steps {
 			reasons := slices.DeleteFunc(slices.Clone(s.Reasons), cause.OnlyOrders)
-			lasting := drainable.Preview{Reasons: reasons, Needs: s.Needs}.LastingReasons(isOwned)
+			lasting := drainable.Preview{Reasons: reasons, Needs: s.Needs}.LastingReasons()
 			if len(lasting) == 0 || isNamed[s.Node] {
 				continue
 			}
