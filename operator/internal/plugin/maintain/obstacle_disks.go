@@ -1,7 +1,10 @@
 package maintain
 
 import (
+	corev1 "k8s.io/api/core/v1"
+
 	"assent.dev/assent/operator/internal/diagnose/disks"
+	"assent.dev/assent/operator/internal/model/nodestate"
 )
 
 // lostDisksOn returns a finding for each disk that is lost if the command replaces the node. Even an approved loss blocks: the pod
@@ -19,10 +22,21 @@ func (s *survey) lostDisksOn(name string) (findings []finding) {
 		f := blockingFinding("%s", d.Warning())
 		switch {
 		case d.Refusal != "":
+		case d.Loss.MovesFirst() && isClearForGood(node): // the command would run now, and lose the disk
+			f.Message += " That has not happened, although the node is Clear. Let the pod return first."
 		case d.Loss.MovesFirst(), d.Loss.IsHarmless(), d.IsReplacedByPod():
 			f.Blocks = false
 		}
 		findings = append(findings, f.about(name, s.podNamed(name, d.Namespace, d.Pod)...))
 	}
 	return findings
+}
+
+// isClearForGood reports whether the operator has answered the node's permanent mark with Clear.
+func isClearForGood(n *corev1.Node) bool {
+	answer := nodestate.AnswerOf(n)
+	if !nodestate.IsRetired(n) || answer == nil {
+		return false
+	}
+	return answer.RequestID == nodestate.MarkOf(n).RequestID && answer.State == nodestate.Clear
 }
