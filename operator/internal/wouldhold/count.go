@@ -44,7 +44,7 @@ func countStep(sum *v1alpha1.WouldHold, s *Step, outcome v1alpha1.StepOutcome) b
 	if outcome == v1alpha1.StepHeld {
 		sum.Example = new(s.ObservedStep)
 	}
-	if s.wouldWait() && !heldBefore {
+	if s.wouldWait() && !heldBefore && !isInLast(sum, s.ObservedStep) {
 		addToLast(sum, s.ObservedStep)
 	}
 	return true
@@ -91,14 +91,8 @@ func rememberStep(counted []v1alpha1.CountedStep, step v1alpha1.CountedStep) []v
 	return append(counted, step)
 }
 
-// addToLast adds a step that would have been held to Denied or Deferred, and puts it first in Last. It skips a step that is in Last already.
+// addToLast adds a step that would have been held to Denied or Deferred, and puts it first in Last.
 func addToLast(sum *v1alpha1.WouldHold, s v1alpha1.ObservedStep) {
-	listed := slices.ContainsFunc(sum.Last, func(o v1alpha1.ObservedStep) bool {
-		return o.Pod == s.Pod && o.PodUID == s.PodUID && o.Type == s.Type
-	})
-	if listed { // by an earlier release
-		return
-	}
 	if s.Verdict == string(acmrequest.Deny) {
 		sum.Denied++
 	} else {

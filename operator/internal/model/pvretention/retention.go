@@ -1,7 +1,6 @@
 package pvretention
 
 import (
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -89,9 +88,7 @@ func HasRecordedPVC(volume *corev1.PersistentVolume) bool {
 	if uid, isRecorded := volume.Annotations[v1alpha1.AnnotationRetainedFrom]; isRecorded {
 		return uid == string(ref.UID)
 	}
-	// An earlier release has recorded no UID. The PVCs of a set are called TEMPLATE-SET-INDEX.
-	withoutIndex := strings.TrimRight(ref.Name, "0123456789")
-	return withoutIndex != ref.Name && strings.HasSuffix(withoutIndex, "-"+volume.Labels[v1alpha1.LabelSet]+"-")
+	return isNamedLikePVCOfSet(volume)
 }
 
 // RetainedUntil returns when the PV gets its reclaim policy back, or nil if it has no valid time.

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -56,12 +55,7 @@ func LocalPVCs(s *v1alpha1.StatefulPod) []string {
 	if len(s.Status.LocalClaims) > 0 || !s.Status.NodeLocal {
 		return s.Status.LocalClaims
 	}
-	// An earlier release has stored only NodeLocal.
-	var names []string
-	for i := range s.Spec.Claims {
-		names = append(names, v1alpha1.ClaimName(s.Spec.Claims[i].Name, cmp.Or(s.Spec.ClaimsFrom, s.Name)))
-	}
-	return names
+	return allTemplatePVCs(s)
 }
 
 // AtRisk returns the pod's PVCs and hostPath volumes that are not known to outlive its node.

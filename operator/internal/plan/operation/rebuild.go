@@ -3,7 +3,6 @@ package operation
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,14 +16,13 @@ import (
 	"assent.dev/assent/operator/internal/model/pvretention"
 	"assent.dev/assent/operator/internal/model/rebuild"
 	"assent.dev/assent/operator/internal/model/spodstate"
-	"assent.dev/assent/operator/internal/model/storage"
 	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // A rebuild is the record spec.rebuild of a guarded StatefulPod. A person's request starts it, or a node that goes for good.
 // The ACM is asked about the stages remove and release of a swap with the cause rebuild.
 //
-// Its Operation is a disruption without a node, which an earlier release withdraws. A swap would make that release create pods.
+// Its Operation is a disruption without a node.
 // Where a node is the cause, the drain's own step gets the grant for the stage remove, so turns and deadlines apply as in any drain.
 
 // rebuildRetry is when to read the node of a rebuild again. No watch reconciles an application when a Node is deleted.
@@ -244,7 +242,6 @@ func (snap *snapshot) whyRebuildLapsed(s *v1alpha1.StatefulPod) string {
 	r := s.Spec.Rebuild
 	node := snap.nodes[r.Node]
 	pod := snap.pods[s.Name]
-	outlivesNode := func(pvc string) bool { return !slices.Contains(storage.LocalPVCs(s), pvc) }
 	switch {
 	case snap.desired[indexKey{s.Spec.Set, s.Spec.Index}].Presence == v1alpha1.Absent:
 		return "the pod is scaled in"
@@ -252,7 +249,7 @@ func (snap *snapshot) whyRebuildLapsed(s *v1alpha1.StatefulPod) string {
 		return ""
 	case !rebuild.HasConsent(snap.sets[s.Spec.Set], s):
 		return "the consent is withdrawn"
-	case slices.ContainsFunc(rebuild.RecordedPVCs(s), outlivesNode): // an earlier release has recorded all PVCs; the next rebuild does not
+	case recordsPVCOffNode(s):
 		return "it would delete a PVC that is not on the node"
 	case node == nil:
 		return "node " + r.Node + " was deleted before the policy approved"

@@ -38,10 +38,7 @@ func (r *rebuilder) describeSharedStorage(old v1alpha1.OldVolume) string {
 // releaseOldVolumes notes on each old PV when its retention ends, unless somebody has given it to another PVC, or the pod still uses its storage.
 // It plans one PV at a time, and then completes the rebuild. Package reclaim goes on from there.
 func (r *rebuilder) releaseOldVolumes() {
-	until := r.Now.Add(pvretention.DefaultRetention) // an earlier release has stored no time
-	if r.spec.RetainUntil != nil {
-		until = r.spec.RetainUntil.Time
-	}
+	until := retentionEnd(r.spec, r.Now)
 	for _, old := range r.status.OldVolumes {
 		volume := r.Volumes[old.Volume]
 		isOurs := r.isMarkedByThisRebuild(volume) && volume.Spec.ClaimRef != nil && string(volume.Spec.ClaimRef.UID) == old.ClaimUID

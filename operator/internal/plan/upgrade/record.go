@@ -49,11 +49,6 @@ func HasTakenRecord(n *corev1.Node) bool {
 	return metav1.HasAnnotation(n.ObjectMeta, v1alpha1.AnnotationMaintain) && !upgrading.DrainPending(n)
 }
 
-// isOldTaint recognizes the PreferNoSchedule taint of earlier versions. It was on all pending nodes, and so undid the spread of pods over zones.
-func isOldTaint(t corev1.Taint) bool { return t.Key == v1alpha1.AnnotationMaintain }
-
-func hasOldTaint(n *corev1.Node) bool { return slices.ContainsFunc(n.Spec.Taints, isOldTaint) }
-
 // closedNode returns a copy of the node that is cordoned and marked, and has the member's record.
 func closedNode(n *corev1.Node, before Record, m *Member, mode string) *corev1.Node {
 	next := WithoutNotice(n)

@@ -21,8 +21,6 @@ type Stage string
 
 // Stages of a node.
 const (
-	// listed is only found on Nodes. Earlier versions wrote it on all nodes before they made one Pending.
-	listed Stage = "listed"
 	// Pending means that the node has not been taken, or was given back.
 	Pending Stage = upgrading.StagePending
 	// Emptying means that the node is cordoned and marked, or is about to be.
@@ -184,16 +182,12 @@ func membersOf(selected []corev1.Node) (members []Member, resumed bool, err erro
 		if err != nil {
 			return nil, false, err
 		}
-		if hasOldTaint(n) && r.Stage != "" && r.Stage != listed {
-			resumed = true
-		}
 		members = append(members, Member{Name: n.Name, UID: n.UID, Stage: r.Stage, MarkID: r.ID, BootID: r.BootID})
 	}
+	resumed = migrateMembers(members, selected)
 	for i := range members {
 		m := &members[i]
-		if resumed && m.Stage == "" { // earlier versions kept a record on each node until it was done
-			m.Stage = Done
-		} else if !m.Stage.Taken() {
+		if m.Stage != Done && !m.Stage.Taken() {
 			m.Stage = Pending
 		}
 	}

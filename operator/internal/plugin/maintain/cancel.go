@@ -57,11 +57,7 @@ func (l *lease) abandonNodes(ctx context.Context, out *progress) error {
 			return err
 		}
 		found = found || record.Stage != ""
-		stage := memberOf(n).Stage
-		if stage == "" { // an earlier version has begun the upgrade
-			stage = record.Stage
-		}
-		if err := l.abandonNode(ctx, out, &n, record, stage); err != nil {
+		if err := l.abandonNode(ctx, out, &n, record, stageOf(memberOf(n), record)); err != nil {
 			return err
 		}
 	}

@@ -197,9 +197,7 @@ func (t *Trial) addPolicy(p *v1alpha1.Policy, sets []*v1alpha1.LiStatefulSet) {
 			byName[name] = &TrialApplication{Namespace: p.Namespace, Name: name, Policy: p.Name, Members: MembersSeen, NextDrain: DrainPasses}
 		}
 		byName[name].addSet(set, p)
-		if w := set.Status.WouldHold; w != nil && w.Deferred+w.Denied > w.Steps.Total() {
-			t.Lacks = append(t.Lacks, "the outcomes of the steps that an earlier release has recorded for "+set.Namespace+"/"+set.Name+"; status shows those")
-		}
+		t.noteStepsWithoutOutcome(set)
 	}
 	for _, a := range byName {
 		t.Applications = append(t.Applications, *a)
