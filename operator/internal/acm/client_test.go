@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"k8s.io/apimachinery/pkg/types"
@@ -76,6 +77,17 @@ func serveAt(t *testing.T, address string, s acmv1.ClusterManagerServiceServer, 
 	t.Helper()
 	listener, err := net.Listen("tcp", address)
 	require.NoError(t, err)
+	return serveOn(t, listener, s, options...)
+}
+
+// serveInMemory serves without a socket, so that the time of a synctest bubble can pass.
+func serveInMemory(t *testing.T, s acmv1.ClusterManagerServiceServer) *bufconn.Listener {
+	listener := bufconn.Listen(64 << 10)
+	serveOn(t, listener, s)
+	return listener
+}
+
+func serveOn(t *testing.T, listener net.Listener, s acmv1.ClusterManagerServiceServer, options ...grpc.ServerOption) replica {
 	server := grpc.NewServer(append(transport.ServerOptions(), options...)...)
 	acmv1.RegisterClusterManagerServiceServer(server, s)
 	served := make(chan error, 1)
@@ -95,11 +107,11 @@ func newClient(t *testing.T, address string, c clock.WithTicker) *Client {
 	return newClientWith(t, address, c, Files{}, longTimeout)
 }
 
-func newClientWith(t *testing.T, address string, c clock.WithTicker, files Files, timeout time.Duration) *Client {
+func newClientWith(t *testing.T, address string, c clock.WithTicker, files Files, timeout time.Duration, options ...grpc.DialOption) *Client {
 	t.Helper()
 	m, err := metrics.New(nil)
 	require.NoError(t, err)
-	connections, closeAll, err := Dial(map[string]string{"default": address}, Security{Files: files}, c, testr.New(t))
+	connections, closeAll, err := Dial(map[string]string{"default": address}, Security{Files: files}, c, testr.New(t), options...)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(func() {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 	"k8s.io/utils/clock"
 
 	"assent.dev/assent/operator/internal/model/acmrequest"
@@ -108,53 +110,23 @@ func TestTheACMKnowsHowLongItHas(t *testing.T) {
 // wire is a proxy. Once it is cut, what is connected stays connected and hears nothing any more, as after a power loss;
 // whoever connects then is served.
 type wire struct {
-	net.Listener
-	to       string
-	accepted atomic.Int32
+	to *bufconn.Listener
 
-	mu     sync.Mutex
-	cut    chan struct{}
-	ends   []net.Conn
-	copies sync.WaitGroup
+	mu  sync.Mutex
+	cut chan struct{}
 }
 
-func newWire(t *testing.T, to string) *wire {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	w := &wire{Listener: l, to: to, cut: make(chan struct{})}
-	w.copies.Go(w.accept)
-	t.Cleanup(func() {
-		require.NoError(t, l.Close())
-		w.mu.Lock()
-		for _, end := range w.ends {
-			end.Close()
-		}
-		w.mu.Unlock()
-		w.copies.Wait()
-	})
-	return w
-}
-
-func (w *wire) accept() {
-	for {
-		near, err := w.Accept()
-		if err != nil {
-			return
-		}
-		w.accepted.Add(1)
-		far, err := net.Dial("tcp", w.to)
-		if err != nil {
-			near.Close()
-			return
-		}
-		w.mu.Lock()
-		cut := w.cut
-		w.ends = append(w.ends, near, far)
-		w.mu.Unlock()
-		w.copies.Go(func() { carry(near, far, cut) })
-		w.copies.Go(func() { carry(far, near, cut) })
+func (w *wire) dial(ctx context.Context, _ string) (net.Conn, error) {
+	far, err := w.to.DialContext(ctx)
+	if err != nil {
+		return nil, err
 	}
+	client, near := net.Pipe()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	go carry(near, far, w.cut)
+	go carry(far, near, w.cut)
+	return client, nil
 }
 
 // carry copies until the sender closes. After the cut it still reads, as a kernel does, and passes nothing on, not even the end.
@@ -186,35 +158,36 @@ func (w *wire) lose() {
 }
 
 func TestBothSidesFindAHalfOpenConnectionWithinHalfAMinute(t *testing.T) {
-	t.Parallel()
-	s := &scripted{evaluate: approving, notifications: make(chan *acmv1.WatchResponse)}
-	w := newWire(t, serve(t, s))
-	c := newClientWith(t, w.Addr().String(), clock.RealClock{}, Files{}, 2*time.Second)
-	number := uint64(0)
-	failure := func() string {
-		number++
-		c.Ask(ask(number))
-		return take(t, c).Failure
-	}
-	answered := func() bool { return failure() == "" }
-	wait.For(t, "a connection", answered)
-	c.Follow(etcd, "etcd", "default")
-	wait.For(t, "the stream", func() bool { return s.watches.Load() == 1 })
-
-	w.lose()
-	connections := w.accepted.Load()
-	require.Equal(t, acmrequest.CodeTimeout, failure(), "nobody waits longer than for one answer")
-	// Each timeout takes two seconds or more, so their number is a clock that a slow machine does not advance.
-	timeouts := 1
-	wait.For(t, "a new connection", func() bool {
-		if failure() == acmrequest.CodeTimeout {
-			timeouts++
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{evaluate: approving, notifications: make(chan *acmv1.WatchResponse)}
+		w := &wire{to: serveInMemory(t, s), cut: make(chan struct{})}
+		c := newClientWith(t, "passthrough:///acm", clock.RealClock{}, Files{}, 2*time.Second, grpc.WithContextDialer(w.dial))
+		number := uint64(0)
+		failure := func() string {
+			number++
+			c.Ask(ask(number))
+			for {
+				<-c.Changed()
+				if a, arrived := c.Answer(etcd); arrived {
+					return a.Failure
+				}
+			}
 		}
-		return w.accepted.Load() > connections
+		require.Empty(t, failure())
+		c.Follow(etcd, "etcd", "default")
+		synctest.Wait()
+		require.EqualValues(t, 1, s.watches.Load())
+
+		w.lose()
+		deadline := time.Now().Add(30 * time.Second)
+		require.Equal(t, acmrequest.CodeTimeout, failure(), "nobody waits longer than for one answer")
+		for failure() != "" {
+			require.Positive(t, time.Until(deadline), "the operator keeps asking over the dead connection")
+			synctest.Sleep(100 * time.Millisecond)
+		}
+		synctest.Sleep(time.Until(deadline))
+		require.EqualValues(t, 1, s.left.Load(), "the ACM keeps the dead stream")
 	})
-	require.Less(t, timeouts, 15, "the operator keeps asking over the dead connection")
-	wait.For(t, "an answer", answered)
-	wait.For(t, "the ACM to drop the dead stream", func() bool { return s.left.Load() == 1 })
 }
 
 // names answers DNS queries for any name with the addresses that it holds, as a headless Service does.

@@ -36,7 +36,7 @@ type Security struct {
 
 // Dial opens connections to the ACMs, by name. Nothing is sent before the first request. Names are looked up again when
 // a connection ends, so that replicas can come and go.
-func Dial(addresses map[string]string, security Security, c clock.Clock, log logr.Logger) (Connections, func() error, error) {
+func Dial(addresses map[string]string, security Security, c clock.Clock, log logr.Logger, more ...grpc.DialOption) (Connections, func() error, error) {
 	connections := Connections{}
 	var open []*grpc.ClientConn
 	closeAll := func() error {
@@ -51,7 +51,8 @@ func Dial(addresses map[string]string, security Security, c clock.Clock, log log
 		if err != nil {
 			return nil, nil, errors.Join(err, closeAll())
 		}
-		conn, err := grpc.NewClient(address, append(transport.DialOptions(), grpc.WithTransportCredentials(creds), resolve.WithoutBackoff(c))...)
+		options := append(transport.DialOptions(), grpc.WithTransportCredentials(creds), resolve.WithoutBackoff(c))
+		conn, err := grpc.NewClient(address, append(options, more...)...)
 		if err != nil {
 			return nil, nil, errors.Join(fmt.Errorf("opening a connection to ACM %q at %s: %w", name, address, err), closeAll())
 		}
