@@ -37,12 +37,12 @@ var refused = map[string]string{
 	"most":                           "max",
 }
 
-// released are names of internal packages that users reach through the packages chain and inprocess.
-var released = map[string]bool{"ClaimNames": true, "ToClaim": true, "Question": true, "OldClaim": true, "OldClaims": true, "ClaimAge": true}
+// tolerated are names with a refused word that have too many uses to rename in passing.
+var tolerated = map[string]bool{"Question": true, "OldClaim": true, "OldClaims": true, "ClaimAge": true}
 
 // isPublic reports whether users may rely on the name, which therefore stays.
 func isPublic(path string, name *ast.Ident) bool {
-	return released[name.Name] || (name.IsExported() && !strings.Contains(path, "/internal/"))
+	return name.IsExported() && !strings.Contains(path, "/internal/")
 }
 
 // word matches one word of a name in camel case. It skips acronyms.
@@ -57,7 +57,7 @@ func problems(t *testing.T, path, source string) (found []string) {
 		for _, name := range declared(node) {
 			for _, w := range word.FindAllString(name.Name, -1) {
 				for words, instead := range refused {
-					if !isPublic(path, name) && strings.Contains("|"+words+"|", "|"+strings.ToLower(w)+"|") {
+					if !isPublic(path, name) && !tolerated[name.Name] && strings.Contains("|"+words+"|", "|"+strings.ToLower(w)+"|") {
 						found = append(found, files.Position(name.Pos()).String()+": "+name.Name+": instead of "+w+", write "+instead)
 					}
 				}

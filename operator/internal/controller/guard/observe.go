@@ -136,7 +136,7 @@ func (c *Controller) addUnlabeled(ctx context.Context, in *plan.Input) error {
 		known[in.PVCs[i].Name] = true
 	}
 	for i := range pods {
-		for _, name := range w.ClaimNames(pods[i].Name) {
+		for _, name := range w.PVCNames(pods[i].Name) {
 			pvc := &corev1.PersistentVolumeClaim{}
 			if !known[name] && reads.Get(ctx, name, pvc) {
 				in.PVCs = append(in.PVCs, *pvc)

@@ -62,8 +62,8 @@ func (c *Controller) readRevision(ctx context.Context, w *plan.Workload, name st
 
 // createPVCs creates the pod's PVCs that do not exist yet.
 func (c *Controller) createPVCs(ctx context.Context, w *plan.Workload, pod string) error {
-	for n := range w.ClaimNames(pod) {
-		pvc, fields, err := w.ToClaim(n, pod)
+	for n := range w.PVCNames(pod) {
+		pvc, fields, err := w.ToPVC(n, pod)
 		if err == nil {
 			err = client.IgnoreAlreadyExists(kube.Create(ctx, c.deps.Writer, pvc, fields))
 		}

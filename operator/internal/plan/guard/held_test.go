@@ -120,7 +120,7 @@ func TestToPod(t *testing.T) {
 	}, pod.Labels)
 	require.Len(t, pod.Spec.Volumes, 2)
 	require.Equal(t, "data-db-2", pod.Spec.Volumes[1].PersistentVolumeClaim.ClaimName)
-	pvc, _, err := w.ToClaim(0, pod.Name)
+	pvc, _, err := w.ToPVC(0, pod.Name)
 	require.NoError(t, err)
 	require.Equal(t, metav1.ObjectMeta{Name: "data-db-2", Labels: map[string]string{"app": "db"}}, pvc.ObjectMeta)
 }

@@ -37,7 +37,7 @@ func labelMembers(in Input, members []member, p *Plan) {
 	indexesAreCurrent := !slices.ContainsFunc(in.Indexes, func(x v1alpha1.PodIndex) bool { return x.Spec.SetGeneration != in.Set.Generation })
 	for _, m := range members {
 		identity := m.identityLabels(in.Set)
-		for _, name := range in.Workload.ClaimNames(m.pod.Name) {
+		for _, name := range in.Workload.PVCNames(m.pod.Name) {
 			if c := pvcs[name]; c != nil {
 				p.PVCs = appendRelabel(p.PVCs, &c.ObjectMeta, withGuardLabels(c.Labels, identity))
 			}
@@ -126,7 +126,7 @@ func lacksPVCs(in Input, members []member) bool {
 	for _, m := range members {
 		for i := range m.pod.Spec.Volumes {
 			c := m.pod.Spec.Volumes[i].PersistentVolumeClaim
-			if c != nil && !known[c.ClaimName] && slices.Contains(in.Workload.ClaimNames(m.pod.Name), c.ClaimName) {
+			if c != nil && !known[c.ClaimName] && slices.Contains(in.Workload.PVCNames(m.pod.Name), c.ClaimName) {
 				return true
 			}
 		}
@@ -142,8 +142,8 @@ func withGuardLabels(have, identity map[string]string) map[string]string {
 	return labels.Merge(next, identity)
 }
 
-// ClaimNames returns the names of the PVCs that a StatefulSet creates for the Pod.
-func (w *Workload) ClaimNames(pod string) []string {
+// PVCNames returns the names of the PVCs that a StatefulSet creates for the Pod.
+func (w *Workload) PVCNames(pod string) []string {
 	if w.statefulSet == nil {
 		return nil
 	}

@@ -86,8 +86,8 @@ func (s podSource) toPod(index int32, revision string, template any) (*corev1.Po
 	return pod, fields, nil
 }
 
-// ToClaim returns the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
-func (w *Workload) ToClaim(n int, pod string) (*corev1.PersistentVolumeClaim, unknownfields.Fields, error) {
+// ToPVC returns the PVC that the StatefulSet controller creates from its nth template (getPersistentVolumeClaims in Kubernetes).
+func (w *Workload) ToPVC(n int, pod string) (*corev1.PersistentVolumeClaim, unknownfields.Fields, error) {
 	pvc := &corev1.PersistentVolumeClaim{}
 	fields := unknownfields.Fields{}
 	templates, _, err := unstructured.NestedSlice(w.Object, "spec", "volumeClaimTemplates")

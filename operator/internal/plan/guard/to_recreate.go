@@ -181,7 +181,7 @@ func (r *recreator) planPod(missing Recreation) {
 // pvcsAllowCreation reports whether the Pod's PVCs let it be created. None may be terminating. A wanted Pod gets new PVCs for missing ones.
 // A held surplus Pod needs all of its PVCs, since it is useless without its data.
 func (r *recreator) pvcsAllowCreation(missing Recreation) bool {
-	for _, name := range r.Workload.ClaimNames(v1alpha1.PodName(r.Workload.GetName(), missing.Index, 0)) {
+	for _, name := range r.Workload.PVCNames(v1alpha1.PodName(r.Workload.GetName(), missing.Index, 0)) {
 		at := slices.IndexFunc(r.PVCs, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
 		lostData := at < 0 && missing.Held != nil
 		terminating := at >= 0 && r.PVCs[at].DeletionTimestamp != nil

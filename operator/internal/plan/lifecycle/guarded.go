@@ -47,7 +47,7 @@ func (guarded) MayDelete(live Live, pod *v1alpha1.StatefulPod, present *corev1.P
 	if pod.Spec.State != v1alpha1.Running {
 		return true, nil
 	}
-	for _, name := range w.ClaimNames(pod.Name) {
+	for _, name := range w.PVCNames(pod.Name) {
 		pvc, err := live.PVC(name)
 		if err != nil {
 			return false, err
