@@ -1,5 +1,7 @@
 // Package connection reads in a pod's spec how its database is reached. A bundle's manifest says what to look for. The ACM logs in
 // by it, and kubectl assent scan recognizes systems by it.
+//
+// It serves this project and is no public API: its names may change in any release.
 package connection
 
 import (

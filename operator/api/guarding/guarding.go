@@ -1,5 +1,7 @@
 // Package guarding says how a set is guarded right now. The operator, the kubectl plugin and the ACM's console all ask Of, so that
 // they tell the same story, and that story is what the API server does.
+//
+// It serves this project and is no public API: its names may change in any release.
 package guarding
 
 import (

@@ -22,8 +22,8 @@ const (
 	Full Size = "full"
 )
 
-// Installation has the settings of config/guards/installation.yaml. The zero value stands for admission policies of an earlier release,
-// or none: nothing is known to be refused then.
+// Installation has the settings of config/guards/installation.yaml. The zero value stands for missing admission policies:
+// nothing is known to be refused then.
 type Installation struct {
 	Size Size
 	// Namespaces are those that the operator serves; empty for all but ExcludedNamespaces.

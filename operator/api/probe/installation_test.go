@@ -32,7 +32,7 @@ func TestInstallation(t *testing.T) {
 		require.True(t, i.Has(Trial))
 		require.False(t, i.Has(Guard))
 	})
-	t.Run("older admission policies refuse nothing", func(t *testing.T) {
+	t.Run("missing admission policies refuse nothing", func(t *testing.T) {
 		i, err := read(nil)
 		require.NoError(t, err)
 		require.Zero(t, i)

@@ -1,5 +1,7 @@
 // Package probe asks Assent's admission policies what they would do, by dry runs of Inspections. The answer is what the API server
 // enforces now, and needs no right beyond those of the role view. The operator, the ACM and the kubectl plugin share this package.
+//
+// It serves this project and is no public API: its names may change in any release.
 package probe
 
 import (

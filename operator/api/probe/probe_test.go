@@ -24,9 +24,9 @@ func TestSuspended(t *testing.T) {
 		refused []string
 		want    bool
 	}{
-		"in force":                 {[]string{kindHold, kindInstalled}, false},
-		"suspended":                {[]string{kindInstalled}, true},
-		"older admission policies": {nil, false},
+		"in force":                   {[]string{kindHold, kindInstalled}, false},
+		"suspended":                  {[]string{kindInstalled}, true},
+		"missing admission policies": {nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			create := DryRun(func(_ context.Context, i *v1alpha1.Inspection) error {

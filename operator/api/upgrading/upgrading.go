@@ -1,4 +1,6 @@
 // Package upgrading reads from a Node whether `kubectl assent maintain` is still to drain it.
+//
+// It serves this project and is no public API: its names may change in any release.
 package upgrading
 
 import (

@@ -5,6 +5,8 @@
 // Spec flows right and status flows back left. Each spec and each status has exactly one writer;
 // the type's comment names it. Beside the chain stands Policy, by which the ACM decides.
 //
+// The YAML of these kinds is stable. The Go names are not, and may change in any release.
+//
 // +kubebuilder:object:generate=true
 // +groupName=assent.dev
 package v1alpha1

@@ -164,7 +164,7 @@ type Guards struct {
 	SuspendedSince *metav1.Time `json:"suspendedSince,omitempty"`
 }
 
-// Held returns Holds, or nil if all steps are held. The lists of Guards are pointers, since released programs may compare a Guards with ==.
+// Held returns Holds, or nil if all steps are held.
 func (g *Guards) Held() Holds {
 	if g.Holds == nil {
 		return nil

@@ -1,4 +1,6 @@
 // Package chaintest gives the simulator two parts of the operator and its plugin that are no links of the chain.
+//
+// It serves this project and is no public API: its names may change in any release.
 package chaintest
 
 import (
