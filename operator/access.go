@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 
 	"github.com/go-logr/logr"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -22,29 +22,22 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 )
 
-// access describes which kinds the operator can work with under its ServiceAccount.
+// access describes what the operator can work with under its ServiceAccount.
 type access struct {
 	scheme *runtime.Scheme
-	// view is the manager's cache with its index. It is set after the manager is created.
-	view *kube.View
-	// targets is set after the manager is created. It stays nil unless Policies and StatefulSets may be read.
-	targets *kube.Targets
-	// suspension is set after the manager is created. It stays nil if the operator cannot detect a suspension.
+	// view is the manager's cache with its index. It, targets and suspension are set after the manager is created.
+	view       *kube.View
+	targets    *kube.Targets
 	suspension *kube.Suspension
 	// namespaces are those that the operator serves; empty for all.
-	namespaces []string
-	// installation is nil if the operator may not probe.
+	namespaces   []string
 	installation *kube.Installation
 	rights       *kube.Rights
-	// nodes is true if Nodes may be read. A role for one namespace cannot grant that.
-	nodes bool
-	// policies is true if the CRD Policy is installed and Policies may be read.
-	policies bool
 	// guarded are the kinds of workloads that can be guarded.
 	guarded []schema.GroupVersionKind
 }
 
-// discoverAccess asks the API server which optional kinds the operator may read.
+// discoverAccess asks the API server what the operator may do. It fails if a right is missing that every size has.
 func discoverAccess(ctx context.Context, log logr.Logger, config *rest.Config, o *options) (access, error) {
 	r := access{scheme: runtime.NewScheme()}
 	if err := errors.Join(clientgoscheme.AddToScheme(r.scheme), v1alpha1.AddToScheme(r.scheme)); err != nil {
@@ -59,46 +52,52 @@ func discoverAccess(ctx context.Context, log logr.Logger, config *rest.Config, o
 	if err != nil {
 		return r, err
 	}
-	r.installation, err = discoverInstallation(ctx, c, cmp.Or(r.firstNamespace(), o.leaderNamespace))
+	if err := requireRights(ctx, c, r.firstNamespace()); err != nil {
+		return r, err
+	}
+	r.guarded, err = guardedKinds(ctx, c, r.firstNamespace(), o.guardKinds)
 	if err != nil {
 		return r, err
 	}
-	r.nodes, err = hasPermission(ctx, c, "", schema.GroupResource{Resource: "nodes"}, "get", "list", "watch")
-	if err != nil {
-		return r, err
+	probedIn := cmp.Or(r.firstNamespace(), o.leaderNamespace)
+	r.installation = &kube.Installation{Read: func(ctx context.Context) (probe.Installation, error) {
+		return kube.Probes(c).Installation(ctx, probedIn)
+	}}
+	r.installation.Poll(ctx)
+	if !r.installation.IsTrial() {
+		logAdmissionPolicyState(ctx, log, c, probedIn)
 	}
-	r.policies, err = kube.HasPolicies(ctx, c, r.firstNamespace())
-	if err != nil {
-		return r, err
-	}
-	if !r.policies {
-		log.Info("Policies are ignored, since their CRD is absent or this account may not read them; apply config/crd and config/rbac, and restart")
-	}
-	r.guarded, err = guardedKinds(ctx, log, c, r.firstNamespace(), o.guardKinds)
-	if len(r.guarded) > 0 && !r.installation.IsTrial() {
-		logAdmissionPolicyState(ctx, log, c, cmp.Or(r.firstNamespace(), o.leaderNamespace))
-	}
-	return r, err
+	return r, nil
 }
 
-// discoverInstallation reads the installation's settings once. It returns nil for a role of an earlier release, which may not probe.
-func discoverInstallation(ctx context.Context, c client.Client, namespace string) (*kube.Installation, error) {
-	mayProbe, err := hasPermission(ctx, c, namespace, schema.GroupResource{Group: v1alpha1.GroupVersion.Group, Resource: "inspections"}, "create")
-	if !mayProbe {
-		return nil, err
+// requireRights returns an error that names the first missing right. Without one of these, a cache would never fill, or a suspension
+// would go unnoticed. namespace is one that the operator serves, or empty if it serves all.
+func requireRights(ctx context.Context, c client.Client, namespace string) error {
+	read := []string{"get", "list", "watch"}
+	for _, right := range []struct {
+		namespace, resource string
+		verbs               []string
+	}{
+		{"", "nodes", read},
+		{namespace, "statefulsets.apps", read},
+		{namespace, "policies.assent.dev", read},
+		{namespace, "inspections.assent.dev", []string{"create"}},
+		{"", "validatingadmissionpolicybindings.admissionregistration.k8s.io", []string{"list"}},
+	} {
+		allowed, err := hasPermission(ctx, c, right.namespace, schema.ParseGroupResource(right.resource), right.verbs...)
+		if err != nil {
+			return err
+		}
+		if !allowed {
+			return fmt.Errorf("the operator's account needs %s on %s; apply the roles and bindings of this version", strings.Join(right.verbs, ", "), right.resource)
+		}
 	}
-	installation := &kube.Installation{Read: func(ctx context.Context) (probe.Installation, error) {
-		return kube.Probes(c).Installation(ctx, namespace)
-	}}
-	installation.Poll(ctx)
-	return installation, nil
+	return nil
 }
 
 // addAccessWatches keeps what discoverAccess has found up to date.
-func addAccessWatches(mgr ctrl.Manager, o *options, r access) (err error) {
-	if r.installation != nil {
-		err = mgr.Add(r.installation)
-	}
+func addAccessWatches(mgr ctrl.Manager, o *options, r access) error {
+	err := mgr.Add(r.installation)
 	if len(o.namespaces) > 1 {
 		err = errors.Join(err, mgr.Add(namespaceWatch{client: mgr.GetClient(), listed: o.namespaces, served: r.namespaces}))
 	}
@@ -111,12 +110,6 @@ func (r access) firstNamespace() string {
 		return ""
 	}
 	return r.namespaces[0]
-}
-
-// isOneOfSeveral reports whether other namespaces may have operators of their own: this one serves a single namespace, and the
-// installation's settings do not limit Assent to it.
-func (r access) isOneOfSeveral(o *options) bool {
-	return len(o.namespaces) == 1 && !slices.Equal([]string(o.namespaces), r.installation.Settings().Namespaces)
 }
 
 // hasPermission reports whether this account has all the verbs on a resource.

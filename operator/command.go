@@ -25,7 +25,7 @@ type options struct {
 	acmHosts          []string
 	askSecret         string
 	cluster           string
-	namespaces        namespaceList
+	namespaces        []string
 	guardKinds        []string
 	drainers          []string
 	leaderElect       bool
@@ -80,7 +80,7 @@ Without --acm-secret or --acm-tls-cert, connections to ACMs are not encrypted: k
 	f.StringVar(&o.acmTLS.CA, "acm-tls-ca", "", "file with the CAs that sign the ACMs' certificates")
 	c.MarkFlagsRequiredTogether("acm-tls-cert", "acm-tls-key", "acm-tls-ca")
 	f.StringVar(&o.cluster, "cluster", "default", "name of this cluster, as ACMs and policies know it")
-	f.Var(&o.namespaces, "namespace", "watch only these namespaces, repeatable or with commas between them (default: all)")
+	f.StringSliceVar(&o.namespaces, "namespace", nil, "watch only these namespaces, repeatable or with commas between them (default: all)")
 	f.StringSliceVar(&o.excludedNamespaces, "exclude-namespaces", nil, "namespaces that are not watched. Exclude them from the webhooks and admission policies too, as config/components/exclude-namespaces does")
 	f.StringArrayVar(&o.guardKinds, "guard-kind", nil, "a kind besides StatefulSet that the label assent.dev/policy guards, as Kind.group, repeatable")
 	f.StringArrayVar(&o.drainers, "drainer", nil, "what drains nodes here, repeatable: a preset, options, or both, as in karpenter,wait=1h. Presets: "+

@@ -13,14 +13,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// guardedKinds returns StatefulSet and the kinds of --guard-kind. A role written for an earlier version may not read StatefulSets:
-// then the operator guards nothing, and logs that.
-func guardedKinds(ctx context.Context, log logr.Logger, c client.Client, namespace string, others []string) ([]schema.GroupVersionKind, error) {
-	var kinds []schema.GroupVersionKind
-	for i, name := range append([]string{"StatefulSet.apps"}, others...) {
+// guardedKinds returns StatefulSet and the kinds of --guard-kind.
+func guardedKinds(ctx context.Context, c client.Client, namespace string, others []string) ([]schema.GroupVersionKind, error) {
+	kinds := []schema.GroupVersionKind{workload.StatefulSetKind}
+	for _, name := range others {
 		mapping, err := c.RESTMapper().RESTMapping(schema.ParseGroupKind(name))
 		if err != nil {
 			return nil, fmt.Errorf("--guard-kind %q: want Kind.group of a kind that this cluster has, for example CloneSet.apps.kruise.io: %w", name, err)
@@ -30,9 +30,6 @@ func guardedKinds(ctx context.Context, log logr.Logger, c client.Client, namespa
 		switch {
 		case err != nil:
 			return nil, err
-		case !allowed && i == 0:
-			log.Info("StatefulSets are not guarded, since this account may not read them; apply config/rbac")
-			return nil, nil
 		case !allowed:
 			return nil, fmt.Errorf("--guard-kind %q: give the operator's account get, list and watch on %s", name, resource)
 		case !slices.Contains(kinds, mapping.GroupVersionKind):

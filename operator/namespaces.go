@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/fields"
@@ -18,23 +17,6 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 )
-
-// namespaceList is the value of --namespace. That flag was released as a string, in which "" stands for all namespaces.
-type namespaceList []string
-
-// Set adds the names, which have commas between them.
-func (l *namespaceList) Set(names string) error {
-	if names != "" {
-		*l = append(*l, strings.Split(names, ",")...)
-	}
-	return nil
-}
-
-// String returns the names with commas between them.
-func (l *namespaceList) String() string { return strings.Join(*l, ",") }
-
-// Type returns the type that the help shows.
-func (*namespaceList) Type() string { return "string" }
 
 // cachedNamespaces returns the namespaces of the caches, or nil for all.
 func cachedNamespaces(served, excluded []string) map[string]cache.Config {

@@ -19,5 +19,5 @@ func TestNamespaceFlag(t *testing.T) {
 	require.NoError(t, command.ParseFlags([]string{"--namespace="}))
 	require.Empty(t, o.namespaces)
 	require.NoError(t, command.ParseFlags([]string{"--namespace=a,b", "--namespace=c"}))
-	require.Equal(t, namespaceList{"a", "b", "c"}, o.namespaces)
+	require.Equal(t, []string{"a", "b", "c"}, o.namespaces)
 }

@@ -13,9 +13,6 @@ import (
 
 // addPolicies adds the controllers of Policies, which run in the leader. They disrupt nothing, so they are no links of the chain.
 func addPolicies(mgr ctrl.Manager, o *options, r access, acms acm.Connections) error {
-	if !r.policies {
-		return nil
-	}
 	ask := acm.Policies{Cluster: o.cluster, Connections: acms}
 	status := &policy.Status{
 		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Clock: clock.RealClock{}, Report: ask.Report,

@@ -71,7 +71,7 @@ func runOperator(ctx context.Context, log logr.Logger, o *options) error {
 	if err != nil {
 		return err
 	}
-	r.suspension, err = addSuspension(ctx, mgr, r.firstNamespace())
+	r.suspension, err = addSuspension(ctx, mgr)
 	if err := errors.Join(err, addAccessWatches(mgr, o, r)); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func runOperator(ctx context.Context, log logr.Logger, o *options) error {
 	if err := errors.Join(addWebhooks(mgr, o, r, keeper, connections), addPolicies(mgr, o, r, connections), addDrainable(mgr, o, r, connections)); err != nil {
 		return errors.Join(err, closeAll())
 	}
-	if err := addUpgrade(mgr, r); err != nil {
+	if err := addUpgrade(mgr); err != nil {
 		return errors.Join(err, closeAll())
 	}
 	m, err := metrics.New(ctrlmetrics.Registry)
@@ -146,13 +146,7 @@ func newManager(config *rest.Config, o *options, lease *session.Lease, r access)
 	}}
 	cached.DefaultTransform = cache.TransformStripManagedFields()
 	cached.NewInformer = kube.NewInformer
-	kinds := kube.Watched()
-	if r.nodes {
-		kinds = append(kinds, &corev1.Node{})
-	}
-	if r.policies {
-		kinds = append(kinds, &v1alpha1.Policy{})
-	}
+	kinds := append(kube.Watched(), &corev1.Node{}, &v1alpha1.Policy{})
 	for _, kind := range r.guarded {
 		kinds = append(kinds, kube.OfKind(kind))
 		cached.ByObject[kube.OfKind(kind)] = cache.ByObject{Label: hasPolicyLabel}
@@ -204,18 +198,14 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *sessio
 	c := chain.Options{
 		Cached: r.view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: acmOptions.Clock,
 		Session: sessionID(), Term: acmOptions.Clock.Now().Unix(), Asker: acm.New(ctx, acmOptions), Timeout: acmOptions.Timeout,
-		Parallel: parallelCalls, Nodes: r.nodes, Namespaces: r.namespaces, Events: mgr.GetEventRecorder(leaseName), Metrics: acmOptions.Metrics,
+		Parallel: parallelCalls, Namespaces: r.namespaces, Events: mgr.GetEventRecorder(leaseName), Metrics: acmOptions.Metrics,
 		Tracer: tracer, Targets: r.targets, Suspension: r.suspension, Drainers: o.drainers, Installation: r.installation, Rights: r.rights,
-	}
-	if r.isOneOfSeveral(o) {
-		c.Namespace = r.firstNamespace()
 	}
 	c.RebuildsRefused = func() bool { return !r.rights.Allow(ctx, "", kube.PatchPVs) }
 	c.Guard.Kinds = r.guarded
-	c.Guard.FindPolicy = acm.Policies{Cluster: acmOptions.Cluster, Connections: acmOptions.Connections}.Find
-	if r.policies {
-		c.RunAction = acm.Policies{Cluster: acmOptions.Cluster, Connections: acmOptions.Connections}.RunAction
-	}
+	policies := acm.Policies{Cluster: acmOptions.Cluster, Connections: acmOptions.Connections}
+	c.Guard.FindPolicy = policies.Find
+	c.RunAction = policies.RunAction
 	if lease != nil {
 		c.Leads = lease.Held
 		var err error
@@ -234,7 +224,7 @@ func startChain(ctx context.Context, mgr ctrl.Manager, o *options, lease *sessio
 		}
 	}
 	// Only the leader reports what waits, so that a sum counts each set once.
-	cluster := metrics.NewCluster(mgr.GetCache(), r.nodes, r.guarded...)
+	cluster := metrics.NewCluster(mgr.GetCache(), r.guarded...)
 	cluster.Targeted = r.targets.Selected
 	if err := ctrlmetrics.Registry.Register(cluster); err != nil {
 		return fmt.Errorf("registering the metrics of sets and nodes: %w", err)

@@ -262,7 +262,6 @@ func TestTheCacheHoldsOnlyOurPodsAndOnlyTheNamespaceAskedFor(t *testing.T) {
 		o.metricsAddress, o.healthAddress = "0", "0"
 		r, err := discoverAccess(t.Context(), logr.Discard(), config, o)
 		require.NoError(t, err)
-		require.True(t, r.nodes)
 		mgr, err := newManager(config, o, nil, r)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())

@@ -12,12 +12,9 @@ import (
 	"assent.dev/assent/operator/internal/kube"
 )
 
-// addTargets adds the cache by which Policies find their StatefulSets; nil where either cannot be read. It is a second cache,
+// addTargets adds the cache by which Policies find their StatefulSets. It is a second cache,
 // since a cache has one selector for a kind, and the manager's has only labeled StatefulSets.
 func addTargets(ctx context.Context, mgr ctrl.Manager, o *options, r access) (*kube.Targets, error) {
-	if !r.policies || len(r.guarded) == 0 {
-		return nil, nil
-	}
 	options := cache.Options{HTTPClient: mgr.GetHTTPClient(), Scheme: r.scheme, Mapper: mgr.GetRESTMapper(), DefaultTransform: kube.SlimForTargets}
 	options.DefaultNamespaces = cachedNamespaces(r.namespaces, o.excludedNamespaces)
 	c, err := cache.New(mgr.GetConfig(), options)

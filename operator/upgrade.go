@@ -8,10 +8,7 @@ import (
 )
 
 // addUpgrade adds the controller that cleans up after a crash of kubectl assent maintain. It runs in the leader, and is no link of the chain.
-func addUpgrade(mgr ctrl.Manager, r access) error {
-	if !r.nodes {
-		return nil
-	}
+func addUpgrade(mgr ctrl.Manager) error {
 	c := &upgrade.Controller{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Clock: clock.RealClock{}}
 	return c.SetupWithManager(mgr)
 }

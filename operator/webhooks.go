@@ -47,16 +47,12 @@ func addWebhooks(mgr ctrl.Manager, o *options, r access, keeper *certificate.Kee
 	}
 	policies := acm.Policies{Cluster: o.cluster, Connections: acms}
 	mux := http.NewServeMux()
-	checkPolicy := policies.Check
-	if !r.policies {
-		checkPolicy = nil
-	}
 	mux.Handle("/", withGracefulStop(admission.Gate(webhook.NewServer(webhook.Options{}), admission.Options{
-		CheckPolicy: checkPolicy, Cached: r.view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
+		CheckPolicy: policies.Check, Cached: r.view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
 		Inspect: inspect.Relay{Cluster: o.cluster, Connections: acms}.Answer,
 		Targets: r.targets, WouldHold: policies.WouldHold, Foresee: policies.Foresee, Drainers: drainers,
 		Recorder: wouldhold.Recorder{Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Events: mgr.GetEventRecorder(leaseName)},
-		ACMs:     slices.Sorted(maps.Keys(acms)), Nodes: r.nodes, Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
+		ACMs:     slices.Sorted(maps.Keys(acms)), Guarded: r.guarded, PolicyFault: policies.Fault, FindPolicy: policies.Find,
 		ReviewPods: policies.ReviewPods, Suspension: r.suspension, Installation: r.installation, Rights: r.rights,
 	}, callers)))
 	server := webhook.NewServer(webhook.Options{Host: host, Port: port, WebhookMux: mux, TLSOpts: []func(*tls.Config){

@@ -7,7 +7,7 @@
 # its last binding, and never begins again (calculatePolicyData in k8s.io/apiserver).
 # The binding assent-suspension-hold owns the PDBs of guarded sets, so the garbage collector deletes them at an uninstall.
 #
-# The role view may not read bindings, and neither may an operator for one namespace. Both ask this policy by two dry runs.
+# The role view may not read bindings. So the plugin asks this policy by two dry runs.
 # Assent is suspended if the probe "hold" passes and the probe "installed" is refused.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

@@ -1,5 +1,7 @@
 // Package chain wires the operator's controllers together. It is the one place that knows them all: the binary runs them under a
 // manager, and the simulation calls them one by one.
+//
+// It serves this project and is no public API: its names may change in any release.
 package chain
 
 import (
@@ -67,22 +69,19 @@ type Options struct {
 	// Leads says whether it is certain that no other process leads by now; nil for always.
 	Leads func() bool
 	Asker Asker
-	// RunAction makes the calls of Policies; nil where Policies cannot be read.
+	// RunAction makes the calls of Policies; nil in tests without Policies.
 	RunAction action.Runner
 	// Timeout is for one request to the ACM. A later answer is dropped.
 	Timeout time.Duration
-	// Nodes is true if Nodes may be read; otherwise maintenance is only known from evictions.
-	Nodes bool
-	// Namespaces are those that are read; empty for all. Namespace takes their place for one of several operators in a cluster.
+	// Namespaces are those that are read; empty for all.
 	Namespaces []string
-	Namespace  string
 	// Drainers are the values of the operator's --drainer.
 	Drainers []string
 	// Guard says which kinds of workloads can be guarded. Without kinds there is no guard controller.
 	Guard guard.Options
 	// RebuildsRefused reports whether the operator lacks the rights for rebuilds; nil if that is not known.
 	RebuildsRefused func() bool
-	// Targets is nil where there are no Policies.
+	// Targets is nil in tests without Policies.
 	Targets *kube.Targets
 	// Suspension is nil where Assent cannot be suspended.
 	Suspension *kube.Suspension
@@ -137,9 +136,9 @@ func New(o Options) ([]Link, error) {
 	deps := kube.Deps{
 		Cached: o.Cached, Live: o.Live, Writer: metrics.CountWrites(o.Writer, m), Clock: o.Clock,
 		Session: session.New(o.Session, o.Term, o.Clock), Approvals: session.NewApprovals(o.Clock), Events: recorder, Metrics: m,
-		StatefulPods: kube.NewWritten[*v1alpha1.StatefulPod](o.Clock), Marks: &kube.Marks{}, Nodes: o.Nodes, Parallel: o.Parallel,
+		StatefulPods: kube.NewWritten[*v1alpha1.StatefulPod](o.Clock), Marks: &kube.Marks{}, Parallel: o.Parallel,
 		Traces: traces.New(o.Tracer, o.Cached, o.Clock), Actions: o.RunAction != nil, Targets: o.Targets, Suspension: o.Suspension,
-		RebuildsRefused: o.RebuildsRefused, Installation: o.Installation, Rights: o.Rights,
+		RebuildsRefused: o.RebuildsRefused, Installation: o.Installation, Rights: o.Rights, NoTurns: &atomic.Bool{},
 	}
 	if !o.RestAtAnySize {
 		deps.WholeUpTo = v1alpha1.BlockSize
@@ -148,12 +147,6 @@ func New(o Options) ([]Link, error) {
 	if o.Leads != nil {
 		deps.Session.Leads = o.Leads
 	}
-	if o.Nodes && o.Namespace == "" { // operators of single namespaces would overwrite each other's turns
-		deps.NoTurns = &atomic.Bool{}
-	}
-	if o.Namespace != "" {
-		o.Namespaces = []string{o.Namespace}
-	}
 	operations := operation.New(deps, o.Asker, o.Timeout)
 	operations.Drainers = drainers
 	links := []Link{
@@ -161,10 +154,8 @@ func New(o Options) ([]Link, error) {
 		{"podindex", podindex.New(deps)},
 		{"operation", operations},
 		{"statefulpod", statefulpod.New(deps, operations.StillAllows)},
-		{"maintenance", maintenance.New(deps, maintenance.Options{Nodes: o.Nodes, Namespaces: o.Namespaces, Drainers: drainers})},
-	}
-	if deps.NoTurns != nil {
-		links = append(links, Link{"turn", turn.New(deps, drainers)})
+		{"maintenance", maintenance.New(deps, maintenance.Options{Namespaces: o.Namespaces, Drainers: drainers})},
+		{"turn", turn.New(deps, drainers)},
 	}
 	if deps.Actions {
 		links = append(links, Link{"action", action.New(deps, o.RunAction)})
@@ -183,7 +174,7 @@ func Successors(o Options) http.Handler { return webhookAt(webhook.PathSuccessor
 
 func webhookAt(path string, o Options) http.Handler {
 	server := ctrlwebhook.NewServer(ctrlwebhook.Options{}) // never started: it only routes
-	webhook.Register(server, webhook.Options{Cached: o.Cached, Live: o.Live, Writer: o.Writer, Clock: o.Clock, Nodes: o.Nodes, Guarded: o.Guard.Kinds})
+	webhook.Register(server, webhook.Options{Cached: o.Cached, Live: o.Live, Writer: o.Writer, Clock: o.Clock, Guarded: o.Guard.Kinds})
 	handler, _ := server.WebhookMux().Handler(&http.Request{URL: &url.URL{Path: path}})
 	return handler
 }

@@ -87,7 +87,7 @@ func (s *scale) listedBy(controller string, key types.NamespacedName) int {
 	s.look()
 	view := &listed{Reader: s.cached}
 	links, err := New(Options{
-		Cached: view, Live: s.Client, Writer: s.Client, Clock: s.clock, Session: "counting", Term: 1, Asker: &scripted{epoch: 1}, Nodes: true,
+		Cached: view, Live: s.Client, Writer: s.Client, Clock: s.clock, Session: "counting", Term: 1, Asker: &scripted{},
 		RunAction: func(context.Context, types.NamespacedName, *v1alpha1.ActionRecord) string { return "" },
 	})
 	require.NoError(s, err)
@@ -101,15 +101,14 @@ func (s *scale) listedBy(controller string, key types.NamespacedName) int {
 func TestTurnsReadOnlyApplicationsOnDrainedNodes(t *testing.T) {
 	const pods = 20
 	s := newScale(t, pods)
-	markNode := func(name string) {
-		mark := map[string]string{v1alpha1.AnnotationMaintenance: "temporary"}
-		require.NoError(t, s.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: mark}}))
-	}
+	mark := map[string]string{v1alpha1.AnnotationMaintenance: "temporary"}
+	require.NoError(t, s.Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "without-pods", Annotations: mark}}))
+	require.Equal(t, 2, s.listedBy("turn", types.NamespacedName{Name: "nodes"}), "only the Nodes")
 
-	markNode("without-pods")
-	require.Equal(t, 1, s.listedBy("turn", types.NamespacedName{Name: "nodes"}), "only the Node")
-
-	markNode("n1")
+	node := &corev1.Node{}
+	require.NoError(t, s.Get(t.Context(), types.NamespacedName{Name: "n1"}, node))
+	node.Annotations = mark
+	require.NoError(t, s.Update(t.Context(), node))
 	require.Greater(t, s.listedBy("turn", types.NamespacedName{Name: "nodes"}), 2*pods, "the Pods and StatefulPods too")
 }
 

@@ -24,10 +24,8 @@ func onNodes(t *testing.T) *driven {
 	t.Helper()
 	t.Parallel()
 	s := newScale(t, 2*v1alpha1.BlockSize)
-	for _, name := range []string{"n1", "n2", "first", "second", "small"} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
-		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
-		require.NoError(t, s.Create(t.Context(), node))
+	for _, name := range []string{"n2", "first", "second", "small"} {
+		require.NoError(t, s.Create(t.Context(), readyNode(name)))
 	}
 	for index := range s.pods {
 		pod := &corev1.Pod{}
@@ -35,7 +33,7 @@ func onNodes(t *testing.T) *driven {
 		pod.Spec.NodeName = nodeOfIndex(index)
 		require.NoError(t, s.Update(t.Context(), pod))
 	}
-	d := drive(t, s, true)
+	d := drive(t, s)
 	d.acm.evaluate = func(q acmrequest.Question, _ *acmv1.Instance) acmrequest.Decision {
 		if d.allow == 0 || len(q.State.Caps[0].Taken) > 0 {
 			return deferred(acmrequest.CodeCapFull, "no more may be down")

@@ -60,20 +60,19 @@ type job struct {
 
 func newDriven(t testing.TB, pods int32) *driven {
 	t.Helper()
-	return drive(t, newScale(t, pods), false)
+	return drive(t, newScale(t, pods))
 }
 
-// drive starts the controllers. With seesNodes, they read the Nodes too.
-func drive(t testing.TB, s *scale, seesNodes bool) *driven {
+// drive starts the controllers.
+func drive(t testing.TB, s *scale) *driven {
 	t.Helper()
-	d := &driven{scale: s, acm: &scripted{epoch: 1}, due: map[job]time.Time{}, costs: map[string]int{}}
+	d := &driven{scale: s, acm: &scripted{}, due: map[job]time.Time{}, costs: map[string]int{}}
 	d.acm.evaluate = d.highestFirst()
 	d.cache = &indexed{stores: map[string]toolscache.Indexer{}, costs: d.costs}
 	view, err := kube.NewView(t.Context(), d.cache)
 	require.NoError(t, err)
 	d.chain, err = New(Options{
 		Cached: view, Live: &livePods{d.Client, d.costs}, Writer: d.Client, Clock: d.clock, Session: "driven", Term: 1, Asker: d.acm, Timeout: 2 * time.Second,
-		Nodes: seesNodes,
 	})
 	require.NoError(t, err)
 	for _, o := range d.server.NewCache().All() {

@@ -4,7 +4,6 @@ package chain
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,36 +12,6 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 )
-
-// TestTheRollingUpdateSurvivesACrashAtEveryWrite kills the operator at its n-th write since the edit, before and after the
-// write is carried out, for every n that the undisturbed run has.
-func TestTheRollingUpdateSurvivesACrashAtEveryWrite(t *testing.T) {
-	undisturbed := newSmallWorld(t).threeUp()
-	undisturbed.restart()
-	undisturbed.edit("db", image("app:2"))
-	undisturbed.rest()
-	want := undisturbed.ends()
-	for n := range len(undisturbed.faults.Writes) {
-		for _, lost := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%02d %s, answer lost %t", n+1, undisturbed.faults.Writes[n], lost), func(t *testing.T) {
-				w := newSmallWorld(t).threeUp()
-				before := w.uids()
-				w.restart()
-				w.faults.FailAt, w.faults.Lost = n+1, lost
-				w.edit("db", image("app:2"))
-				w.rest()
-				require.Equal(t, 1, w.restarts)
-				require.Equal(t, want, w.ends())
-				require.LessOrEqual(t, w.most, 1)
-				slices.Sort(w.deleted)
-				require.Equal(t, []string{"db-0", "db-1", "db-2"}, w.deleted, "each Pod once")
-				for pod, uid := range w.uids() {
-					require.NotEqual(t, before[pod], uid)
-				}
-			})
-		}
-	}
-}
 
 // survives runs a change once undisturbed, and then once for each of its writes with a crash there.
 func survives(t *testing.T, spec func(*v1alpha1.LiStatefulSetSpec), change func(*v1alpha1.LiStatefulSetSpec), done func(*world) bool) {

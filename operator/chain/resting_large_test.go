@@ -80,7 +80,7 @@ func TestSlowPodsAreConfirmedByAnEchoAndNotByAList(t *testing.T) {
 	require.Equal(t, 3, cost["echoes"])
 }
 
-// withoutIdleBlocks is large, but every reconcile reads all pods, as with an earlier ACM.
+// withoutIdleBlocks is large, but every reconcile reads all pods, as with an ACM without takes_omitted.
 func withoutIdleBlocks(t *testing.T) *driven {
 	t.Helper()
 	t.Parallel()

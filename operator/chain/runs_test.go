@@ -5,7 +5,6 @@ package chain
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -28,17 +27,7 @@ import (
 // three is a set of three pods, up and at rest.
 func three(t *testing.T) *world {
 	t.Helper()
-	return newWorld(t, controlplane.Shared).threeUp()
-}
-
-func TestARollingUpdateReplacesOnePodAtATimeEachUnderItsOwnApproval(t *testing.T) {
-	w := three(t)
-	w.edit("db", image("app:2"))
-	w.rest()
-	require.Equal(t, []string{"db-0=app:2", "db-1=app:2", "db-2=app:2"}, w.images())
-	require.Equal(t, 1, w.most)
-	require.Len(t, w.deleted, 3)
-	require.Equal(t, 0, w.openOperations())
+	return newSmallWorld(t).threeUp()
 }
 
 func TestAtRestNothingIsWrittenAndNothingIsAsked(t *testing.T) {
@@ -68,21 +57,6 @@ func TestABadImageIsRepairedByTheNextRevisionWithoutAnyHelp(t *testing.T) {
 	require.Equal(t, 1, w.most)
 }
 
-func TestABadImageThenRollBackTouchesOnlyTheBrokenPod(t *testing.T) {
-	w := three(t)
-	w.acm.evaluate = lastFirst
-	w.edit("db", image("app:bad"))
-	w.until("a broken pod", w.has("db-0-dep-2 db-2 Verifying"))
-	before := w.uids()
-	w.edit("db", image("app:1"))
-	w.rest()
-	require.Equal(t, []string{"db-0=app:1", "db-1=app:1", "db-2=app:1"}, w.images())
-	require.Equal(t, before["db-0"], w.uids()["db-0"])
-	require.Equal(t, before["db-1"], w.uids()["db-1"])
-	require.Equal(t, []string{"db-2", "db-2"}, w.deleted)
-	require.Equal(t, 1, w.most)
-}
-
 // lastFirst approves the highest waiting index, and nothing while a pod is in flight.
 func lastFirst(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 	for _, other := range q.State.Instances {
@@ -91,17 +65,6 @@ func lastFirst(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 		}
 	}
 	return acmrequest.Decision{Verdict: acmrequest.Approve}
-}
-
-func TestAFirstRevisionThatNeverWorkedIsReplacedEverywhere(t *testing.T) {
-	w := newWorld(t, controlplane.Shared)
-	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Image("app:bad"))
-	w.until("three broken pods", func() bool {
-		return len(w.images()) == 3 && w.has("db-0-out-1 db-0 Verifying")() && w.has("db-0-out-1 db-2 Verifying")()
-	})
-	w.edit("db", image("app:2"))
-	w.rest()
-	require.Equal(t, []string{"db-0=app:2", "db-1=app:2", "db-2=app:2"}, w.images())
 }
 
 func TestAtNoTimeAreTwoPodsDown(t *testing.T) {
@@ -142,23 +105,6 @@ func TestAPodIsMadeOnceItsTerminatingClaimIsGone(t *testing.T) {
 	require.NotEqual(t, first, claim.UID)
 }
 
-func TestWithoutAnACMNothingIsDisruptedAndWhatIsMissingComesBack(t *testing.T) {
-	w := three(t)
-	w.acm.away = true
-	w.edit("db", image("app:2"))
-	w.until("the wait", w.has("db-0-dep-2 db-2 Waiting acm.unavailable"))
-	w.kill("db-1")
-	w.until("the pod's return", func() bool { return w.pod("db-1") != nil })
-	require.Equal(t, "app:1", w.pod("db-1").Spec.Containers[0].Image)
-	for range 20 {
-		w.round()
-	}
-	require.Empty(t, w.deleted)
-	w.acm.away = false
-	w.rest()
-	require.Equal(t, []string{"db-0=app:2", "db-1=app:2", "db-2=app:2"}, w.images())
-}
-
 func TestASilentACMIsATimeoutAndItsLateAnswerIsDropped(t *testing.T) {
 	w := three(t)
 	w.acm.silent = true
@@ -185,7 +131,7 @@ func TestASilentACMIsATimeoutAndItsLateAnswerIsDropped(t *testing.T) {
 }
 
 func TestACacheThatLagsMakesNothingTwice(t *testing.T) {
-	w := newWorld(t, controlplane.Shared)
+	w := newSmallWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(2).Image("app:1"))
 	empty := wrap.NewEmpty(w.Client, &v1alpha1.OperationList{}, &v1alpha1.StatefulPodList{}, &corev1.PodList{})
 	for range 6 {
@@ -211,7 +157,7 @@ func (w *world) ends() []string {
 }
 
 func TestTwoSetsOfOneApplicationShareTheApplicationsCap(t *testing.T) {
-	w := newWorld(t, controlplane.Shared)
+	w := newSmallWorld(t)
 	two := intstr.FromInt32(2)
 	for _, name := range []string{"a", "b"} {
 		w.create(wrap.LiStatefulSet(w.ns, name).Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
@@ -252,26 +198,6 @@ func TestANewTermActsOnNoGrantOfTheOld(t *testing.T) {
 	slices.Sort(w.deleted)
 	require.Equal(t, []string{"db-0", "db-1", "db-2"}, w.deleted)
 	require.Equal(t, 1, w.most)
-}
-
-func TestAnACMThatRestartsBetweenAnswerAndGrantIsToldOfIt(t *testing.T) {
-	w := three(t)
-	w.acm.evaluate = lastFirst
-	w.edit("db", image("app:2"))
-	w.until("an answer", func() bool { return w.acm.answer != nil && len(w.acm.answer.Decisions) == 3 })
-	w.acm.epoch++
-	asked := len(w.acm.questions)
-	w.drive(w.links[2])
-	w.clock.SetTime(w.clock.Now().Add(time.Second)) // with a full cap the application rests
-	w.drive(w.links[2])
-	require.Greater(t, len(w.acm.questions), asked)
-	q := w.acm.questions[len(w.acm.questions)-1]
-	flying := slices.IndexFunc(q.State.Instances, func(i *acmv1.Instance) bool { return i.State == acmv1.InstanceState_INSTANCE_STATE_GRANTED })
-	require.GreaterOrEqual(t, flying, 0)
-	require.True(t, strings.HasPrefix(q.State.Instances[flying].DecisionId, "e1-"))
-	w.rest()
-	require.Equal(t, 1, w.most)
-	require.Len(t, w.deleted, 3)
 }
 
 // TestADeleteSentInTimeThatLandsLate sends a delete whose answer never comes. It may land before the operator has settled

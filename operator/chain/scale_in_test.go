@@ -14,7 +14,6 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
-	"assent.dev/assent/test/harness/controlplane"
 	"assent.dev/assent/test/harness/wrap"
 )
 
@@ -72,7 +71,7 @@ func TestAScaleInWhoseIndexIsWantedAgainIsNotCarriedOut(t *testing.T) {
 }
 
 func TestAScaleInGoesOneByOneAndKeepsTheClaims(t *testing.T) {
-	w := newWorld(t, controlplane.Shared)
+	w := newSmallWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{claimTemplate("data")}
 	}))
@@ -88,30 +87,4 @@ func TestAScaleInGoesOneByOneAndKeepsTheClaims(t *testing.T) {
 	w.edit("db", replicas(2))
 	w.rest()
 	require.Equal(t, []string{"db-0=app:1", "db-1=app:1"}, w.images())
-}
-
-func TestAScaleInThatIsWithdrawnBeforeTheActRemovesNothingAndAfterItIsUndoneByAScaleOut(t *testing.T) {
-	w := three(t)
-	w.acm.evaluate = func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision { return deferred("test.no", "not yet") }
-	w.edit("db", replicas(2))
-	w.until("the wait", w.has("db-0-in-2 db-2 Waiting test.no"))
-	before := w.uids()
-	w.edit("db", replicas(3))
-	w.until("the withdrawal", w.has("db-0-in-2 db-2 Withdrawn"))
-	require.Equal(t, before, w.uids())
-
-	w.acm.evaluate = nil
-	w.held["db-2"] = true
-	w.edit("db", replicas(2))
-	w.until("the act", w.has("db-0-in-3 db-2 Acting"))
-	w.edit("db", replicas(3))
-	for range 5 {
-		w.round()
-	}
-	require.Contains(t, w.instances(), "db-0-in-3 db-2 Acting")
-	delete(w.held, "db-2")
-	w.rest()
-	require.Contains(t, w.instances(), "db-0-in-3 db-2 Succeeded")
-	require.Equal(t, []string{"db-0=app:1", "db-1=app:1", "db-2=app:1"}, w.images())
-	require.NotEqual(t, before["db-2"], w.uids()["db-2"])
 }

@@ -54,6 +54,7 @@ func newScale(t testing.TB, pods int32) *scale {
 	set := wrap.LiStatefulSet(scaled.Namespace, scaled.Name).Replicas(pods).Edit(func(spec *v1alpha1.LiStatefulSetSpec) {
 		spec.MaxUnavailable = ptr.To(intstr.FromInt32(pods / 20))
 	}).Obj()
+	require.NoError(t, s.Create(t.Context(), readyNode("n1")))
 	require.NoError(t, s.Create(t.Context(), set))
 	s.read(s.Client)
 	s.step("listatefulset", scaled)
@@ -140,7 +141,7 @@ func (s *scale) look() {
 func (s *scale) read(cached client.Reader) {
 	links, err := New(Options{
 		Cached: cached, Live: s.Client, Writer: s.Client, Clock: s.clock, Session: s.clock.Now().String(), Term: s.clock.Now().Unix(),
-		Asker: &scripted{epoch: 1}, Timeout: 2 * time.Second,
+		Asker: &scripted{}, Timeout: 2 * time.Second,
 	})
 	require.NoError(s, err)
 	s.links, s.cached = map[string]Link{}, cached

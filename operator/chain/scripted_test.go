@@ -25,7 +25,6 @@ type scripted struct {
 	pending   *acmrequest.Question
 	answer    *acmrequest.Answer
 	decisions int
-	epoch     int64
 	notified  bool
 	// problem of the policy: with every answer, and where nothing is asked once it is told.
 	problem string
@@ -94,7 +93,7 @@ func (s *scripted) decide(q acmrequest.Question, i *acmv1.Instance) acmrequest.D
 		d = s.evaluate(q, i)
 	}
 	s.decisions++
-	d.ID, d.Operation, d.Pod, d.Stage = fmt.Sprintf("e%d-d%d", s.epoch, s.decisions), i.Operation, i.Pod, v1alpha1.Stage(i.Stage.Code())
+	d.ID, d.Operation, d.Pod, d.Stage = fmt.Sprintf("d%d", s.decisions), i.Operation, i.Pod, v1alpha1.Stage(i.Stage.Code())
 	if d.Verdict == acmrequest.Approve && d.ExpiresAfter == 0 {
 		d.ExpiresAfter = 30 * time.Second
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 func TestOrderedReadyAddsUpwardsAfterMinReadySecondsAndRemovesDownwards(t *testing.T) {
-	w := newWorld(t, controlplane.Shared)
+	w := newSmallWorld(t)
 	w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 		s.PodManagementPolicy, s.MinReadySeconds = appsv1.OrderedReadyPodManagement, 300
 	}))
@@ -37,7 +37,7 @@ func TestOrderedReadyAddsUpwardsAfterMinReadySecondsAndRemovesDownwards(t *testi
 }
 
 func TestIndicesBeginAtTheStartOfTheOrdinalsAndMoveWithIt(t *testing.T) {
-	w := newWorld(t, controlplane.Shared)
+	w := newSmallWorld(t)
 	w.startsWith(2, func(s *v1alpha1.LiStatefulSetSpec) { s.Ordinals = &v1alpha1.Ordinals{Start: 255} })
 	require.Equal(t, []string{"db-255", "db-256"}, w.podNames())
 	w.edit("db", func(s *v1alpha1.LiStatefulSetSpec) { s.Ordinals.Start = 256 })
@@ -80,7 +80,7 @@ func TestARunningPodGetsTheLabelsOfAStatefulSetWithoutARestart(t *testing.T) {
 }
 
 func TestASetWithAGapWakesWithTheMembersThatWentToSleep(t *testing.T) {
-	w := newWorld(t, controlplane.Shared).startsWith(3, withVolumes)
+	w := newSmallWorld(t).startsWith(3, withVolumes)
 	claims := w.claims()
 	w.edit("db", func(s *v1alpha1.LiStatefulSetSpec) { s.ScaleIn = &v1alpha1.ScaleInRules{Indices: []int32{1}} })
 	for _, want := range [][]string{{"db-0", "db-2"}, nil, {"db-0", "db-2"}} {

@@ -129,7 +129,7 @@ var situations = []struct {
 		for i := range int32(2) {
 			x.Spec.Maintenance = append(x.Spec.Maintenance, v1alpha1.MaintenanceWish{Index: i, Mode: "temporary", Cause: "maintenance", Node: "n1", Emptied: true})
 		}
-		w.skip = "maintenance" // there is no Node here that could want it
+		w.skip = "maintenance" // no Node here is marked
 		require.NoError(w, w.Update(w.Context(), x))
 		w.until("a group that is too large", w.has("db-0-dis-2 db-0 Waiting cap.node_group"))
 	}},

@@ -12,16 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/test/harness/controlplane"
 	"assent.dev/assent/test/harness/wait"
 	"assent.dev/assent/test/harness/wrap"
 )
-
-// disruptionController runs without the garbage collector. That one would discover the API before our CRDs are there, and the
-// controller manager would not know them for 30 s.
-var disruptionController = controlplane.Options{ControllerManager: true, ControllerManagerArgs: []string{
-	"--controllers=disruption-controller,serviceaccount-controller,root-ca-certificate-publisher-controller",
-}}
 
 func TestUsersPDB(t *testing.T) {
 	for name, spec := range map[string]policyv1.PodDisruptionBudgetSpec{
@@ -29,7 +22,7 @@ func TestUsersPDB(t *testing.T) {
 		"percentage":     {MinAvailable: new(intstr.FromString("60%"))},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, disruptionController)
+			w := newWorld(t, kubernetesControllers)
 			w.accounts()
 			w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 				s.Eviction = &v1alpha1.Eviction{PDB: v1alpha1.PDBNone}

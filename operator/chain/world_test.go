@@ -27,7 +27,7 @@ import (
 	"assent.dev/assent/test/simulation/apiserver"
 )
 
-// world is one namespace of a real API server, the whole chain stepped by hand, an ACM whose answers the test writes, and
+// world is one namespace of an API server, the whole chain stepped by hand, an ACM whose answers the test writes, and
 // a kubelet.
 type world struct {
 	*testing.T
@@ -66,7 +66,7 @@ type world struct {
 	reads map[string]int
 }
 
-// newSmallWorld has an API server in memory, for tests that run the same thing a hundred times.
+// newSmallWorld has an API server in memory, for tests that do not depend on what a real one adds or refuses.
 func newSmallWorld(t *testing.T) *world {
 	t.Helper()
 	c := clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))
@@ -81,7 +81,7 @@ func schemeOf(t testing.TB) *runtime.Scheme {
 }
 
 func begin(t *testing.T, c client.Client, ns string, clock *clocktesting.FakePassiveClock) *world {
-	w := &world{T: t, Client: c, ns: ns, clock: clock, acm: &scripted{epoch: 1}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}, refusedCreates: map[string]error{}}
+	w := &world{T: t, Client: withNodes{c}, ns: ns, clock: clock, acm: &scripted{}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}, refusedCreates: map[string]error{}}
 	w.restart()
 	return w
 }

@@ -67,7 +67,7 @@ func (w *World) startOperator() {
 	api := w.API.Client(p.actor)
 	p.options = chain.Options{
 		Cached: p.cache, Live: api, Writer: api, Clock: w.Clock, Session: p.actor, Term: int64(w.sessions), Asker: p.asker, Timeout: questionTimeout,
-		Nodes: true, Drainers: w.drainers, RestAtAnySize: w.resting, Inherited: w.Clock.Since(w.orderlySince), Leads: func() bool { return w.sessions == term },
+		Drainers: w.drainers, RestAtAnySize: w.resting, Inherited: w.Clock.Since(w.orderlySince), Leads: func() bool { return w.sessions == term },
 	}
 	p.options.Events = w.events
 	p.options.Guard.Kinds, p.options.Guard.FindPolicy = []schema.GroupVersionKind{kubernetes.StatefulSetKind}, w.findPolicy

@@ -19,7 +19,7 @@ func TestAnUncheckedPolicySaysWhereItsResultWillBe(t *testing.T) {
 }
 
 // Only an ACM that reads no Policies ends the wait for a new one.
-func TestReportTellsAnOlderACMFromAFailure(t *testing.T) {
+func TestReportTellsAnACMWithoutPoliciesFromAFailure(t *testing.T) {
 	connections, closeAll, err := Dial(map[string]string{"default": serve(t, &previewing{})}, Security{}, clock.RealClock{}, testr.New(t))
 	require.NoError(t, err)
 	older := Policies{Connections: connections}.Report(t.Context(), &v1alpha1.Policy{}, nil)

@@ -47,9 +47,7 @@ type Deps struct {
 	Marks *Marks
 	// WholeUpTo is the size up to which every reconcile reads all pods of a set or an application. In larger ones it skips idle blocks.
 	WholeUpTo int
-	// Nodes is true if the operator may read Nodes.
-	Nodes bool
-	// NoTurns is nil where nodes take no turns, and true while the API server refuses to store them.
+	// NoTurns is true while the API server refuses to store the nodes' turns.
 	NoTurns *atomic.Bool
 	// Parallel is how many calls that do not depend on each other may be under way at once; up to 1: they are made in order.
 	Parallel int

@@ -22,7 +22,7 @@ import (
 )
 
 // suspensionPoll is longer than the second in which the API server takes up a changed binding (policyRefreshInterval in
-// k8s.io/apiserver). It is no watch, since an operator for one namespace cannot have one, and a stuck watch must not hide a suspension.
+// k8s.io/apiserver). It is no watch, since a stuck watch must not hide a suspension.
 const suspensionPoll = 2 * time.Second
 
 // SuspensionState is what the bindings say.
@@ -124,7 +124,7 @@ func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, erro
 	if err != nil {
 		return SuspensionState{}, err
 	}
-	if len(bindings) == 0 { // the admission policies may also be missing, or of an earlier release
+	if len(bindings) == 0 { // the admission policies may also be missing
 		probeBindings := &admissionregistrationv1.ValidatingAdmissionPolicyBindingList{}
 		err := r.List(ctx, probeBindings, client.HasLabels{v1alpha1.LabelProbe})
 		return SuspensionState{Suspended: len(probeBindings.Items) > 0}, err

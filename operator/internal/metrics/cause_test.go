@@ -13,7 +13,7 @@ func TestCause(t *testing.T) {
 	series := func(t *testing.T, cause *v1alpha1.RootCause) map[string]float64 {
 		set := setIn("db", "Updating")
 		set.Status.Cause = cause
-		return values(t, scraping(t, false, set), "set_cause_since_timestamp_seconds")
+		return values(t, scraping(t, set), "set_cause_since_timestamp_seconds")
 	}
 	stuck := func(risk string) *v1alpha1.RootCause {
 		return &v1alpha1.RootCause{

@@ -49,15 +49,13 @@ type Cluster struct {
 	Targeted func(ctx context.Context, namespace string) ([]client.Object, error)
 
 	cache   client.Reader
-	nodes   bool
 	guarded []schema.GroupVersionKind
 	reasons codes
 }
 
-// NewCluster returns a collector that reads from the cache. nodes is true if the cache has Nodes. The cache must have the labeled
-// workloads of the guarded kinds.
-func NewCluster(cache client.Reader, nodes bool, guarded ...schema.GroupVersionKind) *Cluster {
-	return &Cluster{cache: cache, nodes: nodes, guarded: guarded}
+// NewCluster returns a collector that reads from the cache. The cache must have the labeled workloads of the guarded kinds.
+func NewCluster(cache client.Reader, guarded ...schema.GroupVersionKind) *Cluster {
+	return &Cluster{cache: cache, guarded: guarded}
 }
 
 // Describe lists the metrics.
@@ -74,10 +72,8 @@ func (c *Cluster) Collect(ch chan<- prometheus.Metric) {
 	sets := &v1alpha1.LiStatefulSetList{}
 	operations := &v1alpha1.OperationList{}
 	nodes := &corev1.NodeList{}
-	err := errors.Join(c.cache.List(ctx, sets, client.UnsafeDisableDeepCopy), c.cache.List(ctx, operations, client.UnsafeDisableDeepCopy))
-	if err == nil && c.nodes {
-		err = c.cache.List(ctx, nodes, client.UnsafeDisableDeepCopy)
-	}
+	err := errors.Join(c.cache.List(ctx, sets, client.UnsafeDisableDeepCopy), c.cache.List(ctx, operations, client.UnsafeDisableDeepCopy),
+		c.cache.List(ctx, nodes, client.UnsafeDisableDeepCopy))
 	if err == nil {
 		err = c.collectGuards(ctx, ch, sets.Items)
 	}

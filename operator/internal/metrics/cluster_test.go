@@ -29,15 +29,13 @@ const (
 	drainMetric   = "node_drain_waiting_since_timestamp_seconds"
 )
 
-func scraping(t *testing.T, nodes bool, objects ...client.Object) *prometheus.Registry {
+func scraping(t *testing.T, objects ...client.Object) *prometheus.Registry {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	require.NoError(t, v1alpha1.AddToScheme(scheme))
-	if nodes { // without the kind, a read of Nodes fails
-		require.NoError(t, corev1.AddToScheme(scheme))
-	}
+	require.NoError(t, corev1.AddToScheme(scheme))
 	reg := prometheus.NewPedanticRegistry()
-	require.NoError(t, reg.Register(NewCluster(fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build(), nodes)))
+	require.NoError(t, reg.Register(NewCluster(fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build())))
 	return reg
 }
 
@@ -111,13 +109,13 @@ func TestASetSaysSinceWhenAndForWhatItWaits(t *testing.T) {
 			if c.reason != "" {
 				want["ns "+c.reason+" db"] = 100
 			}
-			require.Equal(t, want, values(t, scraping(t, false, c.objects...), waitingMetric))
+			require.Equal(t, want, values(t, scraping(t, c.objects...), waitingMetric))
 		})
 	}
 }
 
 func TestStatesAndConditionsOfSetsHaveTheirOwnSeries(t *testing.T) {
-	reg := scraping(t, false,
+	reg := scraping(t,
 		setIn("a", "Stable", condition("Stalled", "False", "NotStalled"), condition("ClaimsAsWanted", "True", "AsWanted")),
 		setIn("b", "Updating", condition("Stalled", "True", "ProgressDeadlineExceeded"), condition("ClaimsAsWanted", "False", "Growing")))
 	require.Equal(t, map[string]float64{"ns a Stable": 1, "ns b Updating": 1}, values(t, reg, "set_state"))
@@ -128,7 +126,7 @@ func TestStatesAndConditionsOfSetsHaveTheirOwnSeries(t *testing.T) {
 func TestANodeSaysSinceWhenAndForWhatItsDrainWaits(t *testing.T) {
 	lost := operation("e", "lost", v1alpha1.Waiting, "cap.swaps", 10)
 	lost.Spec.Cause = v1alpha1.CauseNodeLost
-	reg := scraping(t, true,
+	reg := scraping(t,
 		operation("a", "drained", v1alpha1.Waiting, "cap.full", 60), operation("b", "drained", v1alpha1.Denied, "team.frozen", 50),
 		operation("c", "left", v1alpha1.Holding, "quorum.majority", 10), operation("d", "marked", v1alpha1.Waiting, "node.no_place", 70), lost,
 		node("marked", "temporary", "Waiting", "node.no_place"), node("misspelled", "temporar", "Denied", "maintenance.invalid"),
@@ -137,7 +135,7 @@ func TestANodeSaysSinceWhenAndForWhatItsDrainWaits(t *testing.T) {
 }
 
 func TestReasonsCannotGrowTheLabelsWithoutBound(t *testing.T) {
-	long := values(t, scraping(t, true, node("n", "temporary", "Waiting", strings.Repeat("x", maxCodeLength+1))), drainMetric)
+	long := values(t, scraping(t, node("n", "temporary", "Waiting", strings.Repeat("x", maxCodeLength+1))), drainMetric)
 	require.Equal(t, map[string]float64{"n other": 300}, long)
 
 	var nodes []client.Object
@@ -145,7 +143,7 @@ func TestReasonsCannotGrowTheLabelsWithoutBound(t *testing.T) {
 		nodes = append(nodes, node(fmt.Sprint("n", i), "temporary", "Waiting", fmt.Sprint("team.code", i)))
 	}
 	reasons := map[string]int{}
-	for series := range values(t, scraping(t, true, nodes...), drainMetric) {
+	for series := range values(t, scraping(t, nodes...), drainMetric) {
 		reasons[strings.Fields(series)[1]]++
 	}
 	require.Len(t, reasons, maxCodes+1)
@@ -154,7 +152,7 @@ func TestReasonsCannotGrowTheLabelsWithoutBound(t *testing.T) {
 
 func TestACacheThatCannotBeReadFailsTheScrape(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	require.NoError(t, reg.Register(NewCluster(fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build(), false)))
+	require.NoError(t, reg.Register(NewCluster(fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build())))
 	_, err := reg.Gather()
 	require.ErrorContains(t, err, "reading the cache")
 }
@@ -162,7 +160,7 @@ func TestACacheThatCannotBeReadFailsTheScrape(t *testing.T) {
 func TestTheManualNamesEveryMetricOfSetsAndNodes(t *testing.T) {
 	manual, err := os.ReadFile("../../../docs/reference/metrics.md")
 	require.NoError(t, err)
-	families, err := scraping(t, true, node("n", "temporary", "Waiting", "cap.full"),
+	families, err := scraping(t, node("n", "temporary", "Waiting", "cap.full"),
 		setIn("db", "Denied", condition("Stalled", "True", "Denied"), condition("ClaimsAsWanted", "False", "Growing"))).Gather()
 	require.NoError(t, err)
 	require.Len(t, families, 5)
@@ -173,7 +171,7 @@ func TestTheManualNamesEveryMetricOfSetsAndNodes(t *testing.T) {
 
 func TestALabeledWorkloadCountsAsGuardedOnceItsStandInSaysSo(t *testing.T) {
 	scheme := runtime.NewScheme()
-	require.NoError(t, errors.Join(v1alpha1.AddToScheme(scheme), appsv1.AddToScheme(scheme)))
+	require.NoError(t, errors.Join(v1alpha1.AddToScheme(scheme), appsv1.AddToScheme(scheme), corev1.AddToScheme(scheme)))
 	cache := fake.NewClientBuilder().WithScheme(scheme)
 	for _, name := range []string{"held", "beginning", "unfit"} {
 		w := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID(name), Labels: map[string]string{v1alpha1.LabelPolicy: "etcd"}}}
@@ -187,7 +185,7 @@ func TestALabeledWorkloadCountsAsGuardedOnceItsStandInSaysSo(t *testing.T) {
 		}
 	}
 	reg := prometheus.NewPedanticRegistry()
-	require.NoError(t, reg.Register(NewCluster(cache.Build(), false, appsv1.SchemeGroupVersion.WithKind("StatefulSet"))))
+	require.NoError(t, reg.Register(NewCluster(cache.Build(), appsv1.SchemeGroupVersion.WithKind("StatefulSet"))))
 	families, err := reg.Gather()
 	require.NoError(t, err)
 	require.Len(t, families, 1)
@@ -203,7 +201,7 @@ func TestDrainableMetric(t *testing.T) {
 		return metav1.Condition{Type: "Drainable", Status: status, Reason: reason, Message: message}
 	}
 	lagging := drainable("False", "Held", "db-0: caught_up.lagging: not caught up: db-1")
-	reg := scraping(t, false,
+	reg := scraping(t,
 		setIn("healthy", "Stable", drainable("True", "Approved", "")),
 		setIn("sick", "Stable", lagging),
 		setIn("window", "Stable", drainable("False", "PlannedHold", "db-0: window.closed: no maintenance window is open")),

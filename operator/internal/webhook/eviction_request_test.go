@@ -38,7 +38,7 @@ func (b beforeTheCordon) Get(ctx context.Context, key client.ObjectKey, o client
 
 func TestEvictionRequest(t *testing.T) {
 	evictOnce := func(fx *fixture, cached, writer client.Client) string {
-		e := &evictions{Options{Cached: cached, Live: fx.Client, Writer: writer, Clock: clock.RealClock{}, Nodes: true}}
+		e := &evictions{Options{Cached: cached, Live: fx.Client, Writer: writer, Clock: clock.RealClock{}}}
 		request := admissionv1.AdmissionRequest{Namespace: fx.ns, Name: "db-0", Object: runtime.RawExtension{Raw: []byte("{}")}}
 		require.False(fx, e.Handle(fx.Context(), admission.Request{AdmissionRequest: request}).Allowed)
 		return fx.recorded("db-0")

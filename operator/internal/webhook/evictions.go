@@ -300,7 +300,7 @@ func (e *evictions) readRequest(ctx context.Context, r client.Reader, s eviction
 		edited := s.workload.Edited()
 		request.Guarded = strings.ToLower(edited.GetKind()) + "/" + edited.GetName()
 	}
-	if e.Nodes && pod.Spec.NodeName != "" {
+	if pod.Spec.NodeName != "" {
 		node := &corev1.Node{}
 		found, err = kube.Get(ctx, r, types.NamespacedName{Name: pod.Spec.NodeName}, node)
 		if err != nil {

@@ -106,7 +106,7 @@ func serve(cp *controlplane.ControlPlane, c client.Client) error {
 	server := webhook.NewServer(webhook.Options{Host: host, Port: number, WebhookMux: mux, TLSOpts: []func(*tls.Config){
 		func(c *tls.Config) { c.GetCertificate = keeper.Certificate },
 	}})
-	o := Options{Cached: c, Live: c, Writer: c, Clock: clock.RealClock{}, ACMs: []string{"default"}, Nodes: true, PolicyFault: fault}
+	o := Options{Cached: c, Live: c, Writer: c, Clock: clock.RealClock{}, ACMs: []string{"default"}, PolicyFault: fault}
 	mux.Handle("/", Gate(pausing{webhook.NewServer(webhook.Options{})}, o, Callers{Knows: keeper.Knows}))
 	ended := make(chan error, 1)
 	go func() { ended <- server.Start(ctx) }() // if it does not serve, the first test says so

@@ -13,7 +13,7 @@ import (
 // warnOfHeldNodes returns a warning for each retired node that a last copy of the selected guarded sets keeps holding after their guard ends.
 func (o Options) warnOfHeldNodes(ctx context.Context, namespace string, selects func(*v1alpha1.LiStatefulSet) bool) (warnings []string) {
 	nodes := &corev1.NodeList{}
-	if !o.Nodes || o.Cached.List(ctx, nodes, kube.Shared) != nil {
+	if o.Cached.List(ctx, nodes, kube.Shared) != nil {
 		return nil
 	}
 	reads := &kube.Reads{From: o.Cached, Namespace: namespace}

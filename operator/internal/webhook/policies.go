@@ -23,9 +23,6 @@ const PathPolicy = "/review-policies"
 // reviewPolicy refuses a Policy with a mistake. A Policy that is stored unchecked shows the mistake in its status, and its new rules do not
 // apply.
 func (o Options) reviewPolicy(ctx context.Context, req admission.Request) admission.Response {
-	if o.CheckPolicy == nil {
-		return admission.Allowed("").WithWarnings("the operator started before the CRD Policy was installed; the platform team has to restart it")
-	}
 	p, old := &v1alpha1.Policy{}, &v1alpha1.Policy{}
 	stored := &v1alpha1.PolicyList{}
 	if err := json.Unmarshal(req.Object.Raw, p); err != nil {

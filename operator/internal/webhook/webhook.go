@@ -41,7 +41,7 @@ type Options struct {
 	Clock  clock.PassiveClock
 	// ACMs by name, as the operator's flags give them.
 	ACMs []string
-	// CheckPolicy asks the ACM for the mistakes of a Policy; nil if the cache has no Policies.
+	// CheckPolicy asks the ACM for the mistakes of a Policy.
 	CheckPolicy func(context.Context, *v1alpha1.Policy) (problems, warnings []string)
 	// Inspect answers an Inspection by a call to the set's ACM.
 	Inspect func(context.Context, *v1alpha1.LiStatefulSet, v1alpha1.InspectionSpec) v1alpha1.InspectionStatus
@@ -49,8 +49,6 @@ type Options struct {
 	Foresee func(ctx context.Context, set *v1alpha1.LiStatefulSet, step v1alpha1.OperationType, pod string) v1alpha1.Reason
 	// Drainers are used in a dry run, to find out whether a node will be deleted.
 	Drainers draining.Drainers
-	// Nodes is true if the operator may read Nodes.
-	Nodes bool
 	// Guarded are the kinds of workloads that can be guarded. The cache has those with the label.
 	Guarded []schema.GroupVersionKind
 	// Targets is nil where there are no Policies. Otherwise WouldHold and Recorder are needed, for mode Observe.

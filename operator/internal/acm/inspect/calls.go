@@ -21,7 +21,7 @@ type answer struct {
 	Verdicts    []Verdict         `json:"verdicts,omitempty"`
 	Explanation Explanation       `json:"explanation,omitzero"`
 	Recording   json.RawMessage   `json:"recording,omitempty"`
-	// Stage repeats that of the request if the verdicts are about it. An earlier ACM or operator ignores the request's stage.
+	// Stage repeats that of the request if the verdicts are about it. Another ACM may ignore the request's stage.
 	Stage v1alpha1.Stage `json:"stage,omitempty"`
 }
 

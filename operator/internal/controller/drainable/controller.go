@@ -45,11 +45,9 @@ type Controller struct {
 	Cached    client.Reader
 	Writer    client.StatusClient
 	// Live reads the pods that the cache lacks.
-	Live  client.Reader
-	Clock clock.PassiveClock
-	// Policies is true if the cache can watch Policies.
-	Policies bool
-	Preview  func(ctx context.Context, condition plan.Condition, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
+	Live    client.Reader
+	Clock   clock.PassiveClock
+	Preview func(ctx context.Context, condition plan.Condition, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
 	// suspicions has a plan.Suspicion for each set that this process has reconciled. Losing it only delays a write.
 	suspicions sync.Map
 }
@@ -64,10 +62,8 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	}}
 	b := builder.ControllerManagedBy(mgr).Named(strings.ToLower(string(c.Condition))).WithOptions(controller.Options{MaxConcurrentReconciles: workers})
 	b = b.Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(delay, itself), builder.WithPredicates(changed))
-	if c.Policies {
-		notAtStart := predicate.Funcs{CreateFunc: func(e event.CreateEvent) bool { return !e.IsInInitialList }}
-		b = b.Watches(&v1alpha1.Policy{}, kube.Coalesce(delay, c.setsOfPolicy), builder.WithPredicates(notAtStart))
-	}
+	notAtStart := predicate.Funcs{CreateFunc: func(e event.CreateEvent) bool { return !e.IsInInitialList }}
+	b = b.Watches(&v1alpha1.Policy{}, kube.Coalesce(delay, c.setsOfPolicy), builder.WithPredicates(notAtStart))
 	return b.Complete(c)
 }
 
@@ -128,7 +124,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 func (c *Controller) guardOf(ctx context.Context, reads *kube.Reads, set *v1alpha1.LiStatefulSet) guarding.State {
 	var circumstances guarding.Circumstances
 	policy := &v1alpha1.Policy{}
-	if c.Policies && reads.Get(ctx, set.Spec.Policy, policy) {
+	if reads.Get(ctx, set.Spec.Policy, policy) {
 		circumstances.Policy = policy
 	}
 	return guarding.Of(set, circumstances)

@@ -57,10 +57,8 @@ func (c *Controller) readInput(
 	if c.deps.Actions {
 		causes.Policies = kube.List(ctx, reads, &v1alpha1.PolicyList{}, kube.Shared).Items
 	}
-	if c.deps.Nodes {
-		reads.Namespace = ""
-		causes.Nodes = readNodes(ctx, reads, cause.NodesOf(in.StatefulPods, in.Operations))
-	}
+	reads.Namespace = ""
+	causes.Nodes = readNodes(ctx, reads, cause.NodesOf(in.StatefulPods, in.Operations))
 	in.Causes = causes
 	return in, selection, true, reads.Err
 }

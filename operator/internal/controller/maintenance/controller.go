@@ -36,9 +36,6 @@ const (
 
 // Options configure what the controller may read.
 type Options struct {
-	// Nodes is true if Nodes may be read. A role for one namespace cannot grant that. The controller then handles
-	// only evictions, and knows nothing of any node.
-	Nodes bool
 	// Namespaces are those that are read; empty for all.
 	Namespaces []string
 	Drainers   draining.Drainers
@@ -120,9 +117,9 @@ func (c *Controller) blockIfConcerned(block reconcile.Request, pod string) []rec
 	return []reconcile.Request{block}
 }
 
-// nodeRequest returns the request for a Node, or nil if the name is empty or Nodes may not be read.
+// nodeRequest returns the request for a Node, or nil if the name is empty.
 func (c *Controller) nodeRequest(name string) []reconcile.Request {
-	if name == "" || !c.Nodes {
+	if name == "" {
 		return nil
 	}
 	return []reconcile.Request{kube.Request("", name)}
@@ -161,15 +158,11 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	c.selectsByField = true
 	gathered := kube.Coalesce(coalesceFor, c.Requests)
 	gatheredByBlock := kube.CoalesceBy(c.gatherFor, c.Requests)
-	b := builder.ControllerManagedBy(mgr).Named("maintenance").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
+	return builder.ControllerManagedBy(mgr).Named("maintenance").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.PodIndex{}, gathered, builder.WithPredicates(fieldsChanged(indexFields))).
 		Watches(&v1alpha1.StatefulPod{}, gatheredByBlock, builder.WithPredicates(fieldsChanged(statefulPodFields))).
-		Watches(&corev1.Pod{}, gatheredByBlock, builder.WithPredicates(fieldsChanged(podFields)))
-	if c.Nodes {
-		b = b.Watches(&v1alpha1.Operation{}, gathered).
-			Watches(&corev1.Node{}, gathered, builder.WithPredicates(fieldsChanged(c.nodeFields)))
-	} else {
-		mgr.GetLogger().Info("this account may not read nodes: maintenance marks and lost nodes are ignored, and only evictions are handled")
-	}
-	return b.Complete(c)
+		Watches(&corev1.Pod{}, gatheredByBlock, builder.WithPredicates(fieldsChanged(podFields))).
+		Watches(&v1alpha1.Operation{}, gathered).
+		Watches(&corev1.Node{}, gathered, builder.WithPredicates(fieldsChanged(c.nodeFields))).
+		Complete(c)
 }

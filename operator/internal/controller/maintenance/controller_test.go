@@ -80,7 +80,7 @@ func TestTemporaryMaintenanceFromTheMarkToTheReturn(t *testing.T) {
 		"Normal MaintenanceWaiting", "Normal MaintenanceReturned",
 	}, w.told())
 
-	w.restart(nil, Options{Nodes: true})
+	w.restart(nil, Options{})
 	w.reconcile("n1", "n2")
 	require.Empty(t, w.faults.Writes, "all is said")
 }
@@ -101,12 +101,12 @@ func TestTheRequestsSurviveEdits(t *testing.T) {
 	x.Spec.SetGeneration++
 	require.NoError(t, w.Update(t.Context(), x))
 	w.unmark("n1")
-	w.restart(stale, Options{Nodes: true})
+	w.restart(stale, Options{})
 	result, err := w.c.Reconcile(t.Context(), kube.Request(w.ns, "db-0"))
 	require.NoError(t, err)
 	require.Equal(t, conflictRetry, result.RequeueAfter, "what was read has changed")
 	require.Len(t, w.requests(0), 2)
-	w.restart(nil, Options{Nodes: true})
+	w.restart(nil, Options{})
 	w.reconcile()
 	require.Empty(t, w.requests(0))
 	require.NoError(t, w.Get(t.Context(), key, x))
@@ -127,11 +127,11 @@ func TestOnlyProofLosesANodeAndOnlyALiveReadIsProof(t *testing.T) {
 	})
 	silent := w.freeze(&corev1.NodeList{})
 	w.reports("n1", corev1.ConditionTrue)
-	w.restart(silent, Options{Nodes: true})
+	w.restart(silent, Options{})
 	w.reconcile()
 	require.Equal(t, []string{"0 permanent maintenance n1", "1 permanent maintenance n1"}, w.requests(0), "the cache takes it for lost; it is not")
 	w.reports("n1", corev1.ConditionUnknown)
-	w.restart(nil, Options{Nodes: true})
+	w.restart(nil, Options{})
 	w.reconcile()
 	require.Equal(t, []string{"0 permanent node-lost n1 gone", "1 permanent node-lost n1 gone"}, w.requests(0), "now it is fenced")
 	w.reports("n1", corev1.ConditionTrue)
@@ -142,7 +142,7 @@ func TestOnlyProofLosesANodeAndOnlyALiveReadIsProof(t *testing.T) {
 func TestADeletedNodeIsLostOnceALiveReadMissesItToo(t *testing.T) {
 	w := three(t)
 	empty := wrap.NewEmpty(w.Client, &corev1.NodeList{})
-	w.restart(empty, Options{Nodes: true})
+	w.restart(empty, Options{})
 	w.reconcile()
 	require.Empty(t, w.requests(0), "a cache that has just begun shows no node")
 
@@ -150,7 +150,7 @@ func TestADeletedNodeIsLostOnceALiveReadMissesItToo(t *testing.T) {
 	w.kill(1)
 	w.starts(1, "n2")
 	require.NoError(t, w.Delete(t.Context(), w.getNode("n1")))
-	w.restart(stale, Options{Nodes: true})
+	w.restart(stale, Options{})
 	w.reconcile()
 	require.Equal(t, []string{"0 permanent node-lost n1 gone"}, w.requests(0), "db-1 has been on n2 since")
 }
@@ -159,7 +159,7 @@ func TestTheNodeIsClearOnlyWhenALiveReadSeesNoPodOfOurs(t *testing.T) {
 	w := three(t)
 	empty := wrap.NewEmpty(w.Client, &corev1.PodList{})
 	w.mark("n2", nodestate.Temporary)
-	w.restart(empty, Options{Nodes: true})
+	w.restart(empty, Options{})
 	w.reconcile("n2")
 	require.Equal(t, "Waiting 1 acm.not_asked", w.answer("n2"))
 	w.stop(2)
@@ -213,10 +213,10 @@ func TestAnEvictionIsWantedForTwoMinutesAndThenForgotten(t *testing.T) {
 	w.clock.SetTime(w.clock.Now().Add(2 * time.Minute))
 	stale := w.freeze(&v1alpha1.StatefulPodList{})
 	w.evict(0) // asked for again, and the cache does not show it
-	w.restart(stale, Options{Nodes: true})
+	w.restart(stale, Options{})
 	w.reconcile()
 	require.Contains(t, w.statefulPod(0).Annotations, v1alpha1.AnnotationEvictionWish)
-	w.restart(nil, Options{Nodes: true})
+	w.restart(nil, Options{})
 	w.reconcile()
 	require.Equal(t, []string{"0 temporary eviction n1"}, w.requests(0))
 
@@ -292,7 +292,7 @@ func TestTheEndIsTheSameWhereverTheProcessIsKilled(t *testing.T) {
 				}
 			}
 			require.GreaterOrEqual(t, len(w.faults.Writes), n)
-			w.restart(nil, Options{Nodes: true})
+			w.restart(nil, Options{})
 			w.reconcile("n1")
 			require.Equal(t, []string{"0 temporary maintenance n1", "1 temporary maintenance n1"}, w.requests(0))
 			require.Equal(t, "Waiting 2 acm.not_asked", w.answer("n1"))
@@ -321,7 +321,7 @@ func TestWhatAChangeConcerns(t *testing.T) {
 func TestACacheThatCannotBeReadAsksForNothingAndIsAnErrorOfAReconcile(t *testing.T) {
 	w := three(t)
 	n := w.getNode("n1")
-	w.restart(broken{}, Options{Nodes: true})
+	w.restart(broken{}, Options{})
 	require.Equal(t, []reconcile.Request{kube.Request("", n.Name)}, w.c.Requests(n))
 	_, err := w.c.Reconcile(t.Context(), kube.Request(w.ns, "db-0"))
 	require.ErrorIs(t, err, errBroken)

@@ -94,9 +94,9 @@ func (c *Controller) readRevision(ctx context.Context, b *plan.Block, s *v1alpha
 	return err
 }
 
-// readNode adds the node to the block, as nil if it does not exist. It does nothing if the block has the node, or Nodes may not be read.
+// readNode adds the node to the block, as nil if it does not exist. It does nothing if the block has the node.
 func (c *Controller) readNode(ctx context.Context, r client.Reader, b *plan.Block, name string) error {
-	if _, done := b.Nodes[name]; done || name == "" || !c.Nodes {
+	if _, done := b.Nodes[name]; done || name == "" {
 		return nil
 	}
 	n := &corev1.Node{}

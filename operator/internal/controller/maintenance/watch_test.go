@@ -44,7 +44,7 @@ func (w *world) run(clock *clocktesting.FakePassiveClock) {
 	c := New(kube.Deps{
 		Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock,
 		Events: mgr.GetEventRecorder("test"), Metrics: m,
-	}, Options{Nodes: true})
+	}, Options{})
 	require.NoError(w, c.SetupWithManager(mgr))
 }
 

@@ -50,7 +50,7 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, client.IgnoreAlreadyExists(c.Create(t.Context(), account)))
 	w.set = wrap.LiStatefulSet(w.ns, "db").Obj()
 	require.NoError(t, c.Create(t.Context(), w.set))
-	w.restart(nil, Options{Nodes: true})
+	w.restart(nil, Options{})
 	return w
 }
 

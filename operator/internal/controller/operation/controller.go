@@ -335,11 +335,9 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	if c.deps.Actions {
 		b = b.Watches(&v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.applicationsOfPolicy))
 	}
-	if c.deps.NoTurns != nil {
-		b = b.Watches(&corev1.Node{}, kube.Coalesce(0, c.Requests), builder.WithPredicates(turnChanged))
-	}
 	return b.Named("operation").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
+		Watches(&corev1.Node{}, kube.Coalesce(0, c.Requests), builder.WithPredicates(turnChanged)).
 		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.PodIndex{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, c.Requests), counted).

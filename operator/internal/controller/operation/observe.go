@@ -98,9 +98,6 @@ func (c *Controller) readCached(ctx context.Context, name types.NamespacedName, 
 
 // anyOnLostNode reports whether an idle pod is on a lost node. Its Pod stays Ready for a while, so no watch wakes its block.
 func (c *Controller) anyOnLostNode(ctx context.Context, idle []*plan.Block) (bool, error) {
-	if !c.deps.Nodes {
-		return false, nil
-	}
 	checked := map[string]bool{"": true}
 	for _, b := range idle {
 		for node := range b.Nodes() {
@@ -174,13 +171,13 @@ func (c *Controller) readOptionalInputs(ctx context.Context, in *plan.Input, sel
 		}
 		in.PVCs = pvcs.Items
 	}
-	if c.deps.Nodes && plan.NeedsNodes(*in) {
+	if plan.NeedsNodes(*in) {
 		nodes := &corev1.NodeList{}
 		if err := c.deps.Cached.List(ctx, nodes, kube.Shared); err != nil {
 			return fmt.Errorf("listing nodes: %w", err)
 		}
 		in.Nodes = nodes.Items
-		in.Turns = c.deps.NoTurns != nil && !c.deps.NoTurns.Load()
+		in.Turns = !c.deps.NoTurns.Load()
 		in.Drainers = c.Drainers
 	}
 	c.readRights(ctx, in)
@@ -209,9 +206,6 @@ func (c *Controller) readRights(ctx context.Context, in *plan.Input) {
 
 // readLostNodes finds the lost nodes whose Pods still say that they are Ready. A live read confirms each, since the cache may lack a new Node.
 func (c *Controller) readLostNodes(ctx context.Context, in *plan.Input) error {
-	if !c.deps.Nodes {
-		return nil
-	}
 	in.LostNodes = map[string]bool{}
 	for i := range in.Pods {
 		name := in.Pods[i].Spec.NodeName

@@ -199,7 +199,7 @@ func (c *Controller) readNodeState(ctx context.Context, r client.Reader, in *pla
 	isForIndex := func(m v1alpha1.MaintenanceWish) bool { return m.Index == in.StatefulPod.Spec.Index }
 	isToLeave := block != nil && slices.ContainsFunc(block.Spec.Maintenance, isForIndex)
 	if !isToLeave {
-		if c.deps.Nodes && plan.HasUnrecordedVolumes(*in) {
+		if plan.HasUnrecordedVolumes(*in) {
 			return c.readVolumeReach(ctx, in) // the order of nodes is planned before any pod is asked to leave
 		}
 		return nil
@@ -214,8 +214,7 @@ func (c *Controller) readNodeState(ctx context.Context, r client.Reader, in *pla
 	return c.readVolumeReach(ctx, in)
 }
 
-// readAvoidedNodes sets in.NodesWithoutRule to those of spec.avoidNodes that a new Pod need not avoid. Where Nodes may not be read, that is all
-// of them, since no mark is seen either.
+// readAvoidedNodes sets in.NodesWithoutRule to those of spec.avoidNodes that a new Pod need not avoid.
 func (c *Controller) readAvoidedNodes(ctx context.Context, _ client.Reader, in *plan.Input) (err error) {
 	s := in.StatefulPod
 	isScheduled := in.Pod != nil && in.Pod.Spec.NodeName != ""
@@ -232,18 +231,15 @@ func (c *Controller) readAvoidedNodes(ctx context.Context, _ client.Reader, in *
 	}
 	for _, name := range s.Spec.AvoidNodes {
 		node := &corev1.Node{}
-		found := false
-		if c.deps.Nodes {
-			found, err = kube.Get(ctx, c.deps.Cached, types.NamespacedName{Name: name}, node, kube.Shared)
-			if err != nil {
-				return err
-			}
+		found, err := kube.Get(ctx, c.deps.Cached, types.NamespacedName{Name: name}, node, kube.Shared)
+		if err != nil {
+			return err
 		}
 		if !found || !nodestate.MustAvoid(node, pod.Spec.Tolerations) {
 			in.NodesWithoutRule = append(in.NodesWithoutRule, name)
 		}
 	}
-	if !c.deps.Nodes || !plan.NeedsSpread(s) {
+	if !plan.NeedsSpread(s) {
 		return nil
 	}
 	in.Spread, err = c.readSpread(ctx, s, pod)
@@ -325,10 +321,8 @@ func (c *Controller) readVolumeReach(ctx context.Context, in *plan.Input) error 
 		volumes = append(volumes, plan.Volume{PVC: pvcs[i].Name, Volume: volume, Other: i >= len(in.PVCs)})
 	}
 	nodes := corev1.NodeList{}
-	if c.deps.Nodes {
-		if err := c.deps.Cached.List(ctx, &nodes, kube.Shared); err != nil {
-			return fmt.Errorf("listing the nodes: %w", err)
-		}
+	if err := c.deps.Cached.List(ctx, &nodes, kube.Shared); err != nil {
+		return fmt.Errorf("listing the nodes: %w", err)
 	}
 	node := in.StatefulPod.Status.Node
 	if in.Pod != nil && in.Pod.Spec.NodeName != "" {

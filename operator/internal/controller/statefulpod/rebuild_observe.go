@@ -36,11 +36,8 @@ func (c *Controller) readVolumes(ctx context.Context, in *plan.Input) error {
 	return nil
 }
 
-// readRebuildNodes sets in.Nodes, if the operator may read Nodes.
+// readRebuildNodes sets in.Nodes.
 func (c *Controller) readRebuildNodes(ctx context.Context, in *plan.Input) error {
-	if !c.deps.Nodes {
-		return nil
-	}
 	nodes := &corev1.NodeList{}
 	if err := c.deps.Cached.List(ctx, nodes, kube.Shared); err != nil {
 		return fmt.Errorf("listing the nodes: %w", err)
@@ -49,7 +46,7 @@ func (c *Controller) readRebuildNodes(ctx context.Context, in *plan.Input) error
 	return nil
 }
 
-// readSupply sets in.Supply, if the plan needs it. The role of an earlier release lacks the rights for that.
+// readSupply sets in.Supply, if the plan needs it. Only the component rebuild grants the rights for that.
 func (c *Controller) readSupply(ctx context.Context, in *plan.Input) error {
 	if !plan.NeedsSupply(*in) {
 		return nil

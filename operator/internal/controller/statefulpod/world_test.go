@@ -119,7 +119,6 @@ func (w *world) restart() {
 	w.c = New(kube.Deps{
 		Cached: api, Live: api, Writer: w.faults, Clock: w.clock, Session: session.New(fmt.Sprintf("s%d", w.term), w.term, w.clock),
 		Approvals: session.NewApprovals(w.clock), Events: w.events, Metrics: m, Marks: &kube.Marks{}, StatefulPods: kube.NewWritten[*v1alpha1.StatefulPod](w.clock),
-		Nodes: true,
 	}, func(context.Context, types.NamespacedName, string) (bool, error) { return !w.full, nil })
 }
 

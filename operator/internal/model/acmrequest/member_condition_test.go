@@ -23,7 +23,7 @@ func TestConditionOf(t *testing.T) {
 		require.Equal(t, v1alpha1.ConditionEndsWithCommand, c.Ends)
 		require.Equal(t, []string{"vault", "operator", "unseal"}, c.Command)
 	})
-	t.Run("an older ACM sends none", func(t *testing.T) {
+	t.Run("another ACM sends none", func(t *testing.T) {
 		require.Nil(t, ConditionOf("db-1", nil))
 	})
 	t.Run("another ACM's texts are bounded", func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-// ReasonOf converts an ACM's reason, without its message. An older ACM names neither author nor kind, so they are derived from the code.
+// ReasonOf converts an ACM's reason, without its message. Another ACM may name neither author nor kind. They are then derived from the code.
 func ReasonOf(r *acmv1.Reason) v1alpha1.Reason {
 	out := v1alpha1.Reason{Code: acmv1.CutText(r.GetCode(), acmv1.MaxCode), Author: v1alpha1.AuthorPolicy}
 	if author := r.GetAuthor(); author == acmv1.ReasonAuthor_REASON_AUTHOR_ACM || author == acmv1.ReasonAuthor_REASON_AUTHOR_UNSPECIFIED {
@@ -54,7 +54,7 @@ func givenByACMs(code string) bool {
 	return inACMFamily || sharedWithOperator
 }
 
-// ByPolicy reports whether a rule gave the reason. The status of an earlier release names no author.
+// ByPolicy reports whether a rule gave the reason. A reason without an author is judged by its code.
 func ByPolicy(r v1alpha1.Reason) bool {
 	if r.Author != "" {
 		return r.Author == v1alpha1.AuthorPolicy

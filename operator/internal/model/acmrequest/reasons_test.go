@@ -19,8 +19,8 @@ func TestReasonOf(t *testing.T) {
 	}{
 		"the ACM's":                     {&acmv1.Reason{Code: CodeCapFull, Author: acm}, CodeCapFull, ""},
 		"a rule with the ACM's code":    {&acmv1.Reason{Code: CodeCapFull, Author: policy}, "", ""},
-		"an older ACM's":                {&acmv1.Reason{Code: "facts.stale"}, "facts.stale", ""},
-		"an older ACM's rule":           {&acmv1.Reason{Code: "pod.unschedulable"}, "", ""},
+		"another ACM's":                 {&acmv1.Reason{Code: "facts.stale"}, "facts.stale", ""},
+		"another ACM's rule":            {&acmv1.Reason{Code: "pod.unschedulable"}, "", ""},
 		"that with the operator's code": {&acmv1.Reason{Code: CodeNodeUnproven}, "", ""},
 		"unknown by kind":               {&acmv1.Reason{Code: "db.silent", Kind: acmv1.ReasonKind_REASON_KIND_UNKNOWN_FACT}, "", v1alpha1.KindUnknownFact},
 		"unknown by code":               {&acmv1.Reason{Code: "etcd.members_unknown"}, "", v1alpha1.KindUnknownFact},

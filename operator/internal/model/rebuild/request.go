@@ -23,7 +23,7 @@ type Request struct {
 	ID string `json:"id"`
 	// PVCUIDs are the PVCs to delete. A request that is read again, or restored from a backup, therefore hits no other PVC.
 	PVCUIDs []string `json:"claimUIDs,omitempty"`
-	// Restore takes the place of PVCUIDs if the pod is to get kept PVs. An earlier operator then ignores the request, and gives no empty volumes.
+	// Restore takes the place of PVCUIDs if the pod is to get kept PVs.
 	Restore *Restore `json:"restore,omitempty"`
 	// Cancel ends the rebuild with that id.
 	Cancel bool `json:"cancel,omitempty"`

@@ -136,7 +136,7 @@ func vetoOfOwner(o Owner, busyWhen []v1alpha1.OwnerStatus) *v1alpha1.Reason {
 			veto = strongerVeto(veto, vetoFor(object, s))
 		}
 	}
-	// A missing permission holds drains only if the Policy sets spec.busyWhen. The role of an earlier release must not hold any by itself.
+	// A missing permission holds drains only if the Policy sets spec.busyWhen. The shipped roles lack it for unknown operators.
 	if o.Forbidden != "" && len(busyWhen) > 0 {
 		return strongerVeto(veto, &v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Kind: v1alpha1.KindFinal, Message: fmt.Sprintf(
 			"Assent's operator may not read the status that the Policy's spec.busyWhen is about; the platform team can allow it to get %s", o.Forbidden)})

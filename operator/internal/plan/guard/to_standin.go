@@ -24,7 +24,7 @@ import (
 const NoRule = "the admission policy assent-guarded-pods is not installed, so controllers delete pods without an approval; " +
 	"run: kubectl apply --server-side -k config/guards"
 
-// NoPolicyRules is the problem of a cluster whose admission policies know no Policy.
+// NoPolicyRules is the problem of a cluster without the admission policies for Policies.
 const NoPolicyRules = "config/guards is missing or of an earlier release, so the API server does not follow spec.targets, spec.holds or mode Observe; " +
 	"run: kubectl apply --server-side -k config/guards"
 

@@ -141,7 +141,7 @@ func newPDB(set *v1alpha1.LiStatefulSet, available int32) *policyv1.PodDisruptio
 }
 
 // adaptPDBForStandIn prepares a stand-in's PDB for a suspension or an uninstall. It leaves the PDB of any other set as it is.
-//   - The installation becomes the owner, if it is known. An operator for one namespace does not know it, so its PDBs outlive an uninstall.
+//   - The installation becomes the owner, if it is known.
 //   - The label lets people delete all such PDBs at once.
 //   - A StatefulSet's Managed PDB gets a maxUnavailable, which follows the replicas without the operator. After a scale-in, an outdated
 //     minAvailable would block every drain. While pods are still to leave, the PDB keeps minAvailable, because only that counts them.

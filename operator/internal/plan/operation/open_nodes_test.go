@@ -127,7 +127,7 @@ func TestHasPlace(t *testing.T) {
 		"another node is open":           {func(w *store) { w.open(1) }, false},
 		"its own node is open":           {func(w *store) { w.open(0) }, false},
 		"there is no other node":         {func(w *store) { w.Nodes = w.Nodes[:1] }, false},
-		"nodes may not be read":          {func(w *store) { w.Nodes = nil }, false},
+		"there is no node":               {func(w *store) { w.Nodes = nil }, false},
 		"the pod is down":                {func(w *store) { w.pod("db-0").Status.Conditions[0].Status = corev1.ConditionFalse }, false},
 		"the wait is nearly over":        {func(w *store) { w.Now = w.Now.Add(openNodeWait - time.Second) }, true},
 		"only a Pending Pod gets a node": {func(w *store) { w.Now = w.Now.Add(openNodeWait) }, false},

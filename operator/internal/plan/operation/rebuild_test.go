@@ -72,7 +72,7 @@ func TestRebuild(t *testing.T) {
 		require.NotEmpty(t, w.statefulPod("db-1").Spec.Rebuild.CaughtUp)
 	})
 
-	t.Run("an earlier ACM's approval does not count", func(t *testing.T) {
+	t.Run("an approval without rebuild_checked does not count", func(t *testing.T) {
 		w := onLocalDisks(t, 3, 0, withTemplate)
 		op := w.requestRebuild(1)
 		w.answerAll(approved)

@@ -167,8 +167,7 @@ func TestDisruption(t *testing.T) {
 		require.Empty(t, w.statefulPod("db-0").Spec.Node)
 	})
 
-	// An operator that may not read volumes takes them as bound to the node. It may not read nodes either, and the node may
-	// be gone.
+	// An operator that may not read volumes takes them as bound to the node. The node may be gone.
 	t.Run("pod returns where its volumes are usable", func(t *testing.T) {
 		for mode, node := range map[v1alpha1.ReturnMode]string{"": "", v1alpha1.ReturnAuto: "", v1alpha1.ReturnSameNode: "n1"} {
 			w := marked(nodestate.Temporary, func(s *v1alpha1.LiStatefulSetSpec) { s.Disruption = &v1alpha1.Disruption{Return: mode} })

@@ -24,7 +24,7 @@ const maxMembers = 16
 type Report struct {
 	// Silent is why the ACM has not answered. All other fields except Unsupported are empty then.
 	Silent string
-	// Unsupported is true for an ACM that reads no Policies, such as an earlier release.
+	// Unsupported is true for an ACM that reads no Policies, as another ACM may.
 	Unsupported bool
 	// Current is true if the ACM has tried to load this generation.
 	Current bool

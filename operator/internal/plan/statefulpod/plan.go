@@ -53,13 +53,13 @@ type Input struct {
 	// NodesWithoutRule are those of the StatefulPod's AvoidNodes that a new Pod needs no affinity rule for: the node repels the Pod
 	// by itself, or the Pod may return to it.
 	NodesWithoutRule []string
-	// Spread is read only if NeedsSpread; nil if the operator may not read Nodes.
+	// Spread is read only if NeedsSpread.
 	Spread *Spread
 	// Reach says where the StatefulPod's volumes can be used; nil if they were not read.
 	Reach *Reach
 	// Volumes are the existing PVs of RebuildVolumeNames. They are read only for a rebuild. The map is nil if the operator may not read PVs.
 	Volumes map[string]*corev1.PersistentVolume
-	// Nodes are read only for a rebuild; nil if the operator may not read them.
+	// Nodes are read only for a rebuild.
 	Nodes *rebuild.RebuildNodes
 	// Supply is read only if NeedsSupply; nil if the operator may not read it.
 	Supply *Supply

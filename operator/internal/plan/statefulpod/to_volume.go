@@ -74,7 +74,7 @@ func HasUnrecordedVolumes(in Input) bool {
 type Reach struct {
 	// NodeBound has three meanings, depending on the pod's node:
 	//   - The node exists: no other Node can use all the volumes. The pod then waits for its own node.
-	//   - The node is gone, or Nodes may not be read: no known Node can use all the volumes, and one of them is local or unreadable.
+	//   - The node is gone: no known Node can use all the volumes, and one of them is local or unreadable.
 	//   - The pod never had a node: all PVs and some Nodes were read, and none of the allowed Nodes can use all the volumes.
 	NodeBound bool
 	// Local are the PVCs whose data is kept on the node itself and is lost with it.
@@ -88,8 +88,8 @@ type Reach struct {
 	NodeLocal bool
 }
 
-// ReachOf returns where the volumes can be used, seen from the pod's current or last node. nodes are all existing Nodes,
-// or none if they may not be read. For a pod that never had a node, node is empty and nodes are the allowed ones;
+// ReachOf returns where the volumes can be used, seen from the pod's current or last node. nodes are all existing Nodes.
+// For a pod that never had a node, node is empty and nodes are the allowed ones;
 // NodeBound then means that none fits.
 func ReachOf(volumes []Volume, node string, nodes []corev1.Node) Reach {
 	r := Reach{NodeBound: !otherNodeCanUse(volumes, node, nodes)}

@@ -28,7 +28,7 @@ func withKeptVolumes(t *testing.T) (Rebuilder, *snapshot.Set) {
 }
 
 func TestRestoreRequest(t *testing.T) {
-	t.Run("an earlier operator finds no PVC to delete in it", func(t *testing.T) {
+	t.Run("names its PVCs only under restore", func(t *testing.T) {
 		r, set := withKeptVolumes(t)
 		r.Restore = []string{"old-data", "old-backups"}
 		rebuilds, err := r.chooseRebuilds(t.Context(), set)

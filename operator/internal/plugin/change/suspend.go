@@ -81,7 +81,7 @@ func (e Editor) switchBindings(ctx context.Context, action admissionregistration
 		return withAdminHint(err)
 	}
 	if len(bindings) == 0 {
-		return fmt.Errorf("no ValidatingAdmissionPolicyBinding has the label %s: Assent is not installed, or its admission policies are of an earlier release; "+
+		return fmt.Errorf("no ValidatingAdmissionPolicyBinding has the label %s: Assent is not installed; "+
 			"check --context, or apply config/all", v1alpha1.LabelSuspendable)
 	}
 	if action == admissionregistrationv1.Deny && kube.SuspendedByManifests(&bindings[0]) {

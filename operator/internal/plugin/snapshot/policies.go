@@ -12,7 +12,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
-// Policies lists the Policies of a namespace, or of all. It returns none if the CRD is missing, or the user's role predates it.
+// Policies lists the Policies of a namespace, or of all. It returns none if the CRD is missing, or the user's role lacks it.
 func Policies(ctx context.Context, r client.Reader, namespace string) (guard.Policies, error) {
 	list := &v1alpha1.PolicyList{}
 	err := r.List(ctx, list, client.InNamespace(namespace))

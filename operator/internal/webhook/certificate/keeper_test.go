@@ -169,8 +169,7 @@ func TestKeeperRetriesSoonWhenItStartsBeforeTheConfigurations(t *testing.T) {
 	require.NoError(t, <-ended)
 }
 
-// An operator for one namespace may read its Secret and not the configurations of the cluster.
-func TestWithoutARightToTheConfigurationsItServesAndSaysWhatToCopyOnce(t *testing.T) {
+func TestWithoutARightToTheConfigurationsItServesAndComplainsOnce(t *testing.T) {
 	cp, c := installed(t)
 	config, err := cp.ServiceAccountConfig(t.Context(), home, "assent-acm")
 	require.NoError(t, err)
@@ -186,7 +185,7 @@ func TestWithoutARightToTheConfigurationsItServesAndSaysWhatToCopyOnce(t *testin
 	require.NoError(t, k.Ready(nil))
 	require.Equal(t, make([]string, webhooks), trusted(t, c))
 	require.Len(t, lines, 2, "a new certificate, and one complaint")
-	require.Contains(t, lines[1], "a cluster administrator must copy ca.crt of Secret assent-system/assent-operator-webhook into its caBundle")
+	require.Contains(t, lines[1], "is forbidden")
 }
 
 // split reads Secrets as one account and all else as another.

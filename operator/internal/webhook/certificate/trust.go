@@ -23,10 +23,7 @@ func (k *Keeper) readConfigurations(ctx context.Context) (found []client.Object,
 		switch {
 		case err == nil:
 			found = append(found, o)
-		case apierrors.IsForbidden(err):
-			absent = append(absent, fmt.Errorf("the operator may not read %T %s, which is expected if it runs for one namespace: "+
-				"if not done yet, a cluster administrator must copy %s of Secret %s/%s into its caBundle, and %s into its paths", o, k.Name, KeyTrusted, k.Namespace, k.Name, KeyToken))
-		case apierrors.IsNotFound(err):
+		case apierrors.IsForbidden(err), apierrors.IsNotFound(err):
 			absent = append(absent, fmt.Errorf("reading %T %s: %w", o, k.Name, err))
 		default:
 			failed = fmt.Errorf("reading %T %s: %w", o, k.Name, err)
