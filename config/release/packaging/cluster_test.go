@@ -25,7 +25,7 @@ import (
 	"assent.dev/assent/test/harness/wait"
 )
 
-// cluster is a shell with an empty cluster. Installations cannot share one: each has to bring the kinds and the guards itself.
+// cluster is a shell with an empty cluster. Installations cannot share one at a time: each has to bring the kinds and the guards itself.
 type cluster struct {
 	*shell
 	plane *controlplane.ControlPlane

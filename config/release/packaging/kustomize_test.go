@@ -23,7 +23,7 @@ func (s *shell) withRepository() *shell {
 	return s
 }
 
-func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
+func TestOneCommandInstallsFromAGitAddressAndFromOneFile(t *testing.T) {
 	t.Parallel()
 	c := newShell(t).withRepository().withCluster()
 	c.must(page(t, "From a git address", 1)[0])
@@ -42,6 +42,10 @@ func TestOneCommandInstallsFromAGitAddress(t *testing.T) {
 	c.must(uninstallPage(t, "Remove the CRDs"))
 	require.Empty(t, c.must("kubectl get crd,validatingadmissionpolicies,validatingadmissionpolicybindings -o name"))
 	require.Equal(t, "Active", c.must("kubectl get namespace assent-system -o jsonpath={.status.phase}"))
+
+	t.Log("the cluster has no CRD and no admission policy again, so the one file has to bring them all")
+	c.must(page(t, "From one file", 1)[0])
+	c.requireWorks("assent-system", "")
 }
 
 func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
@@ -68,13 +72,6 @@ func TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages(t *testing.T) {
 
 	c.must("kubectl apply --server-side -k assent")
 	c.requireHoldsNewSet("after")
-}
-
-func TestTheCommandWritesOneFileThatInstallsEverything(t *testing.T) {
-	t.Parallel()
-	c := newShell(t).withCluster()
-	c.must(page(t, "From one file", 1)[0])
-	c.requireWorks("assent-system", "")
 }
 
 const images = "kubectl get deployments -A -o jsonpath='{.items[*].spec.template.spec.containers[0].image}'"

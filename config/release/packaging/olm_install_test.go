@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && release
 
 package main
 
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheOperatorFrameworksValidatorsAcceptTheBundle(t *testing.T) {
+func TestOLMValidatorsAcceptTheBundle(t *testing.T) {
 	s, validate := newShell(t).withPackages(), page(t, "With OLM", 2)[1]
 	for warning := range strings.Lines(s.must(validate)) {
 		require.Regexp(t, `Icon not specified|Kind=(Inspection|Operation|PodIndex|Revision|StatefulPod): provided API should have an example`, warning)
@@ -19,7 +19,7 @@ func TestTheOperatorFrameworksValidatorsAcceptTheBundle(t *testing.T) {
 	require.ErrorContains(t, err, "not found in bundle")
 }
 
-func TestTheBundleInstallsAndOLMsRolesAreNoWayAroundThePolicy(t *testing.T) {
+func TestOLMInstallsAndItsRolesAreNoWayAroundThePolicy(t *testing.T) {
 	t.Parallel()
 	c := newShell(t).withPackages().withCluster()
 	c.must(page(t, "With OLM", 2)[0])

@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && release
 
 package main
 
@@ -97,11 +97,11 @@ func withAccountNames(objects []*object) []*object {
 	return objects
 }
 
-func TestTheBundleAndItsPrerequisitesHaveWhatKubectlBuilds(t *testing.T) {
+func TestOLMBundleAndPrerequisitesHaveWhatKubectlBuilds(t *testing.T) {
 	s := newShell(t).withPackages()
 	installed, _ := s.asOLM()
 	require.Equal(t, installed, without(installed, "Secret"), "an upgrade would empty it")
-	// TestTheBundleInstalls shows what config/guards/olm adds and changes.
+	// TestOLMInstalls shows what config/guards/olm adds and changes.
 	onlyForOLM := func(o *object) bool {
 		return strings.HasPrefix(o.GetName(), "assent-olm-") || o.GetName() == "assent-override"
 	}

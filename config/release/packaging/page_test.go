@@ -15,7 +15,7 @@ import (
 
 // installPages has the page of each heading that is not in docs/install/kustomize.md.
 var installPages = map[string]string{
-	"Install and upgrade": "install/helm.md", "Helm values": "install/helm.md", "With OLM": "advanced/olm.md", "For one namespace": "advanced/one-namespace.md",
+	"Install and upgrade": "install/helm.md", "Helm values": "install/helm.md", "With OLM": "advanced/olm.md",
 }
 
 // page gives the commands below a heading of the pages on installation. The caller says how many blocks it runs.

@@ -222,6 +222,8 @@ func TestSizes(t *testing.T) {
 	c.awaitAllowed(fmt.Sprintf(rollsPod, "listed") + " -n shop")
 	c.awaitRefused(givesPVCToPod, "Assent deletes this PVC")
 	c.requireHoldsNothing()
+
+	c.requireOwnCertificates()
 }
 
 // requireHelmResizes takes an installation with the labeled set of that name to a trial in one namespace, and then to the size guard.
