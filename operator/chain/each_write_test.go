@@ -38,6 +38,7 @@ func survives(t *testing.T, spec func(*v1alpha1.LiStatefulSetSpec), change func(
 }
 
 func TestAnUpdateInPlaceSurvivesACrashAtEveryWrite(t *testing.T) {
+	t.Parallel()
 	larger := func(s *v1alpha1.LiStatefulSetSpec) {
 		s.Template = runtime.RawExtension{Raw: []byte(
 			`{"spec":{"containers":[{"name":"main","image":"app:2","resources":{"requests":{"cpu":"2"}}}]}}`)}
@@ -54,6 +55,7 @@ func TestAnUpdateInPlaceSurvivesACrashAtEveryWrite(t *testing.T) {
 }
 
 func TestAScaleInWithItsClaimsSurvivesACrashAtEveryWrite(t *testing.T) {
+	t.Parallel()
 	spec := func(s *v1alpha1.LiStatefulSetSpec) {
 		s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{{Name: "data"}}
 		s.Retention = &v1alpha1.Retention{WhenScaled: v1alpha1.RetentionDelete}

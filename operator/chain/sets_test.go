@@ -166,6 +166,9 @@ func oneByOne(q acmrequest.Question, i *acmv1.Instance) acmrequest.Decision {
 // An upgrade of the operator is a new leadership term on objects as the old one left them. Whatever they wait for, one
 // look of all four controllers writes nothing, and neither does the answer that only repeats what is known.
 func TestAnUpgradeWithUnchangedObjectsWritesNothing(t *testing.T) {
+	t.Parallel()
+	// A real API server adds defaults and rounds times. These cases store reasons, a denial and a grant there.
+	onRealServer := []string{"deferred", "denied", "broken pod"}
 	answer := func(v acmrequest.Verdict) func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
 		return func(acmrequest.Question, *acmv1.Instance) acmrequest.Decision {
 			return acmrequest.Decision{Verdict: v, Reasons: []v1alpha1.Reason{{Code: "team.freeze", Message: "not this week"}}}
@@ -190,7 +193,12 @@ func TestAnUpgradeWithUnchangedObjectsWritesNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, controlplane.Shared)
+			var w *world
+			if slices.Contains(onRealServer, name) {
+				w = newWorld(t, controlplane.Shared)
+			} else {
+				w = newSmallWorld(t)
+			}
 			w.create(wrap.LiStatefulSet(w.ns, "db").Replicas(3).Image("app:1").Edit(func(s *v1alpha1.LiStatefulSetSpec) {
 				s.VolumeClaimTemplates = []v1alpha1.VolumeClaimTemplate{claimTemplate("data")}
 			}))

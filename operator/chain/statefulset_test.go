@@ -102,6 +102,7 @@ func (w *world) injects() {
 }
 
 func TestSidecarsMirrorsAndDefaultsOfAdmissionCostOneRollout(t *testing.T) {
+	t.Parallel()
 	for mode, deleted := range map[v1alpha1.UpdateMode]int{v1alpha1.UpdateReplace: 2, v1alpha1.UpdateInPlaceIfPossible: 0} {
 		t.Run(string(mode), func(t *testing.T) {
 			w := newWorld(t, controlplane.Shared)

@@ -17,6 +17,7 @@ import (
 )
 
 func TestUsersPDB(t *testing.T) {
+	t.Parallel()
 	for name, spec := range map[string]policyv1.PodDisruptionBudgetSpec{
 		"maxUnavailable": {MaxUnavailable: new(intstr.FromInt32(1))},
 		"percentage":     {MinAvailable: new(intstr.FromString("60%"))},

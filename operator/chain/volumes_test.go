@@ -85,6 +85,7 @@ func (s *storage) requireGrown(size string, restarted ...string) {
 }
 
 func TestVolumeGrowth(t *testing.T) {
+	t.Parallel()
 	t.Run("each pod restarts once for each size", func(t *testing.T) {
 		s := newStorage(t)
 		s.grow("2Gi")

@@ -2,14 +2,30 @@ package chain
 
 import (
 	"context"
+	"testing"
 
+	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"assent.dev/assent/test/simulation/apiserver"
 )
 
-// withNodes shows the Ready Nodes n1 and n2. Real Nodes would be shared with all other tests of the API server.
-type withNodes struct{ client.Client }
+// withNodes keeps the Ready Nodes n1 and n2 in memory. Real Nodes would be shared with all other tests of the API server.
+type withNodes struct {
+	client.Client
+	nodes client.Client
+}
+
+func addNodes(t *testing.T, c client.Client, clock *clocktesting.FakePassiveClock) withNodes {
+	nodes := apiserver.New(schemeOf(t), clock).Client("operator")
+	require.NoError(t, nodes.Create(t.Context(), readyNode("n1")))
+	require.NoError(t, nodes.Create(t.Context(), readyNode("n2")))
+	return withNodes{c, nodes}
+}
 
 func readyNode(name string) *corev1.Node {
 	return &corev1.Node{
@@ -18,18 +34,22 @@ func readyNode(name string) *corev1.Node {
 	}
 }
 
-func (c withNodes) Get(ctx context.Context, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
-	if node, isNode := o.(*corev1.Node); isNode && (key.Name == "n1" || key.Name == "n2") {
-		*node = *readyNode(key.Name)
-		return nil
+func (c withNodes) clientFor(o runtime.Object) client.Client {
+	switch o.(type) {
+	case *corev1.Node, *corev1.NodeList:
+		return c.nodes
 	}
-	return c.Client.Get(ctx, key, o, opts...)
+	return c.Client
+}
+
+func (c withNodes) Get(ctx context.Context, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+	return c.clientFor(o).Get(ctx, key, o, opts...)
 }
 
 func (c withNodes) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	if nodes, isNodes := list.(*corev1.NodeList); isNodes {
-		nodes.Items = []corev1.Node{*readyNode("n1"), *readyNode("n2")}
-		return nil
-	}
-	return c.Client.List(ctx, list, opts...)
+	return c.clientFor(list).List(ctx, list, opts...)
+}
+
+func (c withNodes) Patch(ctx context.Context, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
+	return c.clientFor(o).Patch(ctx, o, patch, opts...)
 }

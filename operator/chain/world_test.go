@@ -81,7 +81,7 @@ func schemeOf(t testing.TB) *runtime.Scheme {
 }
 
 func begin(t *testing.T, c client.Client, ns string, clock *clocktesting.FakePassiveClock) *world {
-	w := &world{T: t, Client: withNodes{c}, ns: ns, clock: clock, acm: &scripted{}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}, refusedCreates: map[string]error{}}
+	w := &world{T: t, Client: addNodes(t, c, clock), ns: ns, clock: clock, acm: &scripted{}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}, refusedCreates: map[string]error{}}
 	w.restart()
 	return w
 }

@@ -28,9 +28,9 @@ const suspensionPoll = 2 * time.Second
 // SuspensionState is what the bindings say.
 type SuspensionState struct {
 	Suspended bool
-	// Bindings changes with each suspension and each installation. It is empty if the bindings cannot be read.
+	// Bindings changes with each suspension and each installation. It is empty without such bindings.
 	Bindings string
-	// Installation is the zero value if the bindings cannot be read.
+	// Installation is the zero value without them.
 	Installation workload.Installation
 }
 
