@@ -27,7 +27,7 @@ import (
 	"assent.dev/assent/test/simulation/apiserver"
 )
 
-// world is one namespace of a real API server, the whole chain stepped by hand, an ACM whose answers the test writes, and
+// world is one namespace of an API server, the whole chain stepped by hand, an ACM whose answers the test writes, and
 // a kubelet.
 type world struct {
 	*testing.T
@@ -66,7 +66,7 @@ type world struct {
 	reads map[string]int
 }
 
-// newSmallWorld has an API server in memory, for tests that run the same thing a hundred times.
+// newSmallWorld has an API server in memory, for tests that do not depend on what a real one adds or refuses.
 func newSmallWorld(t *testing.T) *world {
 	t.Helper()
 	c := clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))
@@ -81,7 +81,7 @@ func schemeOf(t testing.TB) *runtime.Scheme {
 }
 
 func begin(t *testing.T, c client.Client, ns string, clock *clocktesting.FakePassiveClock) *world {
-	w := &world{T: t, Client: c, ns: ns, clock: clock, acm: &scripted{epoch: 1}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}, refusedCreates: map[string]error{}}
+	w := &world{T: t, Client: addNodes(t, c, clock), ns: ns, clock: clock, acm: &scripted{}, bad: "bad", held: map[string]bool{}, reads: map[string]int{}, refusedCreates: map[string]error{}}
 	w.restart()
 	return w
 }
@@ -118,7 +118,7 @@ func (c *watchful) Create(ctx context.Context, o client.Object, opts ...client.C
 }
 
 func (c *watchful) Delete(ctx context.Context, o client.Object, opts ...client.DeleteOption) error {
-	if pod, ok := o.(*corev1.Pod); ok && pod.Status.Phase != corev1.PodFailed && pod.Labels[v1alpha1.LabelPlaceFor] == "" {
+	if pod, ok := o.(*corev1.Pod); ok && pod.Status.Phase != corev1.PodFailed {
 		s := c.w.statefulPod(pod.Name)
 		require.NotNil(c.w, s.Spec.Grant, "deleting %s without a grant", pod.Name)
 		require.Equal(c.w, c.w.session, s.Spec.Grant.Session)
@@ -130,7 +130,7 @@ func (c *watchful) Delete(ctx context.Context, o client.Object, opts ...client.D
 		}
 	}
 	err := c.Client.Delete(ctx, o, opts...)
-	if pod, ok := o.(*corev1.Pod); ok && err == nil && pod.Labels[v1alpha1.LabelPlaceFor] == "" {
+	if pod, ok := o.(*corev1.Pod); ok && err == nil {
 		c.w.deleted = append(c.w.deleted, pod.Name)
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"k8s.io/apimachinery/pkg/types"
@@ -76,6 +77,17 @@ func serveAt(t *testing.T, address string, s acmv1.ClusterManagerServiceServer, 
 	t.Helper()
 	listener, err := net.Listen("tcp", address)
 	require.NoError(t, err)
+	return serveOn(t, listener, s, options...)
+}
+
+// serveInMemory serves without a socket, so that the time of a synctest bubble can pass.
+func serveInMemory(t *testing.T, s acmv1.ClusterManagerServiceServer) *bufconn.Listener {
+	listener := bufconn.Listen(64 << 10)
+	serveOn(t, listener, s)
+	return listener
+}
+
+func serveOn(t *testing.T, listener net.Listener, s acmv1.ClusterManagerServiceServer, options ...grpc.ServerOption) replica {
 	server := grpc.NewServer(append(transport.ServerOptions(), options...)...)
 	acmv1.RegisterClusterManagerServiceServer(server, s)
 	served := make(chan error, 1)
@@ -95,11 +107,11 @@ func newClient(t *testing.T, address string, c clock.WithTicker) *Client {
 	return newClientWith(t, address, c, Files{}, longTimeout)
 }
 
-func newClientWith(t *testing.T, address string, c clock.WithTicker, files Files, timeout time.Duration) *Client {
+func newClientWith(t *testing.T, address string, c clock.WithTicker, files Files, timeout time.Duration, options ...grpc.DialOption) *Client {
 	t.Helper()
 	m, err := metrics.New(nil)
 	require.NoError(t, err)
-	connections, closeAll, err := Dial(map[string]string{"default": address}, Security{Files: files}, c, testr.New(t))
+	connections, closeAll, err := Dial(map[string]string{"default": address}, Security{Files: files}, c, testr.New(t), options...)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(func() {
@@ -119,8 +131,8 @@ func ask(number uint64) acmrequest.Question {
 	}
 }
 
-func approve(r *acmv1.EvaluateRequest, epoch int64) *acmv1.EvaluateResponse {
-	return &acmv1.EvaluateResponse{SessionId: r.GetSession().GetId(), RequestNumber: r.GetRequestNumber(), Epoch: epoch, Decisions: []*acmv1.Decision{{
+func approve(r *acmv1.EvaluateRequest) *acmv1.EvaluateResponse {
+	return &acmv1.EvaluateResponse{SessionId: r.GetSession().GetId(), RequestNumber: r.GetRequestNumber(), Decisions: []*acmv1.Decision{{
 		DecisionId: "d", Operation: r.GetInstances()[0].GetOperation(), Pod: r.GetInstances()[0].GetPod(), Stage: r.GetInstances()[0].GetStage(),
 		Verdict: acmv1.Verdict_VERDICT_APPROVE, ExpiresAfter: durationpb.New(30 * time.Second),
 	}}}
@@ -143,7 +155,7 @@ func TestAnApprovalComesBackAsAsked(t *testing.T) {
 	var seen *acmv1.EvaluateRequest
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 		seen = r
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}), clock.RealClock{})
 	c.Ask(ask(7))
 	a := take(t, c)
@@ -168,7 +180,7 @@ func TestALateApprovalIsDroppedAndNobodyIsKeptWaiting(t *testing.T) {
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
 		close(asked)
 		<-release
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}), clk)
 	c.Ask(ask(1)) // returns at once: the worker is free
 	<-asked
@@ -185,7 +197,7 @@ func TestTheAnswerToAReplacedQuestionIsDropped(t *testing.T) {
 		if r.GetRequestNumber() == 1 {
 			<-first
 		}
-		return approve(r, 1), nil
+		return approve(r), nil
 	}}), clock.RealClock{})
 	c.Ask(ask(1))
 	c.Ask(ask(2))
@@ -211,7 +223,7 @@ func TestAnAnswerForAnotherQuestionOrWithoutReasonsIsMalformed(t *testing.T) {
 	for name, how := range spoil {
 		t.Run(name, func(t *testing.T) {
 			c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-				response := approve(r, 1)
+				response := approve(r)
 				how(response)
 				return response, nil
 			}}), clock.RealClock{})
@@ -226,7 +238,7 @@ func TestAnAnswerForAnotherQuestionOrWithoutReasonsIsMalformed(t *testing.T) {
 func TestAReplicaThatDoesNotDecideIsFollowedByAnother(t *testing.T) {
 	var calls atomic.Int32
 	c := newClient(t, serve(t, &scripted{evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-		response := approve(r, 1)
+		response := approve(r)
 		if calls.Add(1) == 1 {
 			response.Decisions[0].Verdict = acmv1.Verdict_VERDICT_DEFER
 			response.Decisions[0].Reasons = []*acmv1.Reason{{Code: acmrequest.CodeNotDeciding}}
@@ -251,7 +263,7 @@ func TestAnUnknownACMIsNamedTogetherWithTheKnown(t *testing.T) {
 func TestHowThePolicyStandsIsHeardWithAnswersAndByItself(t *testing.T) {
 	long := "etcd/policy.rego:7: " + strings.Repeat("ä", acmv1.MaxBundleError)
 	s := &scripted{notifications: make(chan *acmv1.WatchResponse), evaluate: func(_ context.Context, r *acmv1.EvaluateRequest) (*acmv1.EvaluateResponse, error) {
-		response := approve(r, 1)
+		response := approve(r)
 		response.BundleError = long
 		return response, nil
 	}}

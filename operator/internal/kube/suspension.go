@@ -22,15 +22,15 @@ import (
 )
 
 // suspensionPoll is longer than the second in which the API server takes up a changed binding (policyRefreshInterval in
-// k8s.io/apiserver). It is no watch, since an operator for one namespace cannot have one, and a stuck watch must not hide a suspension.
+// k8s.io/apiserver). It is no watch, since a stuck watch must not hide a suspension.
 const suspensionPoll = 2 * time.Second
 
 // SuspensionState is what the bindings say.
 type SuspensionState struct {
 	Suspended bool
-	// Bindings changes with each suspension and each installation. It is empty if the bindings cannot be read.
+	// Bindings changes with each suspension and each installation. It is empty without such bindings.
 	Bindings string
-	// Installation is the zero value if the bindings cannot be read.
+	// Installation is the zero value without them.
 	Installation workload.Installation
 }
 
@@ -124,7 +124,7 @@ func ReadSuspension(ctx context.Context, r client.Reader) (SuspensionState, erro
 	if err != nil {
 		return SuspensionState{}, err
 	}
-	if len(bindings) == 0 { // the admission policies may also be missing, or of an earlier release
+	if len(bindings) == 0 { // the admission policies may also be missing
 		probeBindings := &admissionregistrationv1.ValidatingAdmissionPolicyBindingList{}
 		err := r.List(ctx, probeBindings, client.HasLabels{v1alpha1.LabelProbe})
 		return SuspensionState{Suspended: len(probeBindings.Items) > 0}, err

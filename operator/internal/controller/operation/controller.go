@@ -91,8 +91,6 @@ type application struct {
 	lastDecisions map[plan.Ref]plan.LastDecision
 	// policyStatus as last heard in this leadership term; nil before.
 	policyStatus *acmrequest.PolicyStatus
-	// placeholdersDeleted is true once deletePlaceholders has succeeded.
-	placeholdersDeleted bool
 	// dryRuns by Revision, for the targets of open updates.
 	dryRuns map[string]dryRun
 	// templates by revision, for open updates. Inputs share the map, so it is replaced and never modified.
@@ -233,12 +231,6 @@ func (c *Controller) readAndPlan(ctx context.Context, name types.NamespacedName,
 	if err := c.readTemplates(ctx, &in, app); err != nil {
 		return in, plan.Plan{}, err
 	}
-	if !app.placeholdersDeleted {
-		if err := c.deletePlaceholders(ctx, name); err != nil {
-			return in, plan.Plan{}, err
-		}
-		app.placeholdersDeleted = true
-	}
 	in.LastDecisions = app.lastDecisions
 	in.PolicyStatus = app.policyStatus
 	in.ExclusiveFor = in.Age + c.deps.Session.Inherited
@@ -343,11 +335,9 @@ func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
 	if c.deps.Actions {
 		b = b.Watches(&v1alpha1.Policy{}, handler.EnqueueRequestsFromMapFunc(c.applicationsOfPolicy))
 	}
-	if c.deps.NoTurns != nil {
-		b = b.Watches(&corev1.Node{}, kube.Coalesce(0, c.Requests), builder.WithPredicates(turnChanged))
-	}
 	return b.Named("operation").
 		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
+		Watches(&corev1.Node{}, kube.Coalesce(0, c.Requests), builder.WithPredicates(turnChanged)).
 		Watches(&v1alpha1.LiStatefulSet{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.PodIndex{}, kube.Coalesce(0, c.Requests), counted).
 		Watches(&v1alpha1.Operation{}, kube.Coalesce(0, c.Requests), counted).

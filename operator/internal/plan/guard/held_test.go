@@ -90,9 +90,9 @@ func TestDetachPVCs(t *testing.T) {
 	}
 	require.Len(t, Make(in).Detached, 3)
 	require.Empty(t, Make(in).Detached[2].To.OwnerReferences)
-	in.OldRules = true
+	in.Hold = ""
 	require.Len(t, settle(t, &in).Detached, 2, "the controller would hand the surplus pod's claim over again and again")
-	require.Equal(t, OldRules, in.Set.Spec.Guards.Problem)
+	require.Equal(t, NoRule, in.Set.Spec.Guards.Problem)
 	require.Empty(t, in.Set.Annotations[v1alpha1.AnnotationGuardedBy])
 }
 
@@ -120,7 +120,7 @@ func TestToPod(t *testing.T) {
 	}, pod.Labels)
 	require.Len(t, pod.Spec.Volumes, 2)
 	require.Equal(t, "data-db-2", pod.Spec.Volumes[1].PersistentVolumeClaim.ClaimName)
-	pvc, _, err := w.ToClaim(0, pod.Name)
+	pvc, _, err := w.ToPVC(0, pod.Name)
 	require.NoError(t, err)
 	require.Equal(t, metav1.ObjectMeta{Name: "data-db-2", Labels: map[string]string{"app": "db"}}, pvc.ObjectMeta)
 }

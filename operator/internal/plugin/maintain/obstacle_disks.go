@@ -22,7 +22,7 @@ func (s *survey) lostDisksOn(name string) (findings []finding) {
 		f := blockingFinding("%s", d.Warning())
 		switch {
 		case d.Refusal != "":
-		case d.Loss.MovesFirst() && isClearForGood(node): // an earlier operator does not rebuild a stopped pod
+		case d.Loss.MovesFirst() && isClearForGood(node): // the command would run now, and lose the disk
 			f.Message += " That has not happened, although the node is Clear. Let the pod return first."
 		case d.Loss.MovesFirst(), d.Loss.IsHarmless(), d.IsReplacedByPod():
 			f.Blocks = false
