@@ -71,6 +71,7 @@ linters:
             - assent.dev/assent/proto/acm/v1 # the question is made in the protocol's own types
             - google.golang.org/protobuf/types/known
             - github.com/go-logr/logr # for logr.Discard, which Kubernetes' own matching of taints asks for
+            - gopkg.in/evanphx/json-patch.v4
             - k8s.io/api
             - k8s.io/apimachinery
             - k8s.io/client-go/util/jsonpath # for an owner's status; it only walks a value

@@ -296,7 +296,6 @@ node-tools:
 .PHONY: integration-tools
 integration-tools:
 	@.ci/install integration
-	@.ci/modules config/release/olm
 
 .PHONY: servers
 servers: ## Install all real databases and tools that tests run, by apt-get, micromamba and Maven; else say which are missing

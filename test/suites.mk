@@ -149,11 +149,14 @@ test-integration.oldest test-integration.next: controlplane
 	@ASSENT_APP=etcd $(OFFLINE) go test -tags integration,systems -count=1 -timeout 30m -run 'TheMainJob|Labeled|^TestWholeLife' $(TESTFLAGS) ./test/suites/e2e
 	@$(OFFLINE) go test -tags integration -count=1 -timeout 30m -run '^(TestModel|TestALabelGuardsAStatefulSet|TestLabeledStories)$$' $(TESTFLAGS) ./test/simulation/kubernetes ./test/suites/install
 
-# A tiny release is pushed, signed and verified. Then go install in both ways with the main job, and make release twice,
+# OLM's validators check the bundle, which is then installed. A tiny release is pushed, signed and verified. Then go install in both ways with the main job, and make release twice,
 # which compiles everything for three systems and two architectures.
 test-integration.packaging: controlplane
-	$(call say,a signed release in a local registry)
 	@.ci/install release
+	$(call say,the OLM bundle)
+	@.ci/modules config/release/olm
+	@$(OFFLINE) go test -tags integration,release -count=1 -timeout 20m -run '^TestOLM' $(TESTFLAGS) ./config/release/packaging
+	$(call say,a signed release in a local registry)
 	@$(OFFLINE) go test -C config/release/images -tags integration -count=1 -timeout 10m -run '^TestPublishedRelease$$' $(TESTFLAGS) .
 	$(call say,binaries from go install)
 	@go test -tags release -count=1 -timeout 60m $(TESTFLAGS) ./test/suites/release
