@@ -12,7 +12,7 @@ require (
 	github.com/go-zookeeper/zk v1.0.4
 	github.com/itchyny/gojq v0.12.22
 	github.com/jackc/pgx/v5 v5.14.1
-	github.com/open-policy-agent/opa v1.23.3
+	github.com/open-policy-agent/opa v1.24.2
 	github.com/opencontainers/image-spec v1.1.1
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/client_model v0.6.3
