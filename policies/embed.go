@@ -18,8 +18,8 @@
 //  5. Give each rule that has reasons METADATA with title, description, codes and source. The first rule of a code also has ends and cost.
 //  6. Write a test for each condition, which fails when the condition is dropped.
 //
-// A bundle's new helpers are private: the ACM lets a Policy call or extend only those that the bundle had in the release e252daf5.
-// So you may rename or delete a newer one. To rename one of that release, add a line to acm/internal/policies/bundle/renamed.
+// A Policy may call or extend only the helpers in acm/internal/policies/bundle/public_helpers.txt, which must keep their names.
+// All other helpers of a bundle are private, so you may rename or delete them.
 //
 // # Testing a change
 //

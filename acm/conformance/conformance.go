@@ -77,9 +77,6 @@ func Run(t *testing.T, target Target) {
 		t.Fatal(err)
 	}
 	defer closeAll()
-	for _, r := range retired {
-		t.Logf("%s is no longer needed: %s", r.name, r.why)
-	}
 	for _, r := range s.allRules() {
 		t.Run(r.name, func(t *testing.T) {
 			if err := r.checkInNewApplication(t.Context(), s); err != nil {

@@ -20,14 +20,6 @@ const (
 	deferred = acmv1.Verdict_VERDICT_DEFER
 )
 
-// retired are rules of earlier versions that no operator relies on anymore. An ACM may keep them: the suite does not try them.
-var retired = []struct{ name, why string }{
-	{"TheSameNumberGetsTheSameAnswer", "the operator takes one answer to a request, and only the approvals in it count"},
-	{"AnOlderNumberIsApprovedNothing", "the operator drops answers to older requests"},
-	{"AnEarlierSessionIsApprovedNothing", "an operator asks only while its Lease cannot have passed to another"},
-	{"TheEpochNeverFalls", "a request has all that is approved, so it does not matter which replica answers"},
-}
-
 func (s *suite) allRules() []rule {
 	rules := []rule{
 		{"EachVerdictArrives", "the operator shows people why a pod waits, and acts on approvals only", approve, checkEachVerdictArrives},

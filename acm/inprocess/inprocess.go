@@ -2,6 +2,8 @@
 // simulations: the caller pushes facts, owns the clock, and decides when the process "restarts".
 // Loading and evaluating are the product's own code. Nothing runs in the background, so a
 // run is repeatable.
+//
+// It serves this project's tests, and is no public API.
 package inprocess
 
 import (
@@ -58,10 +60,6 @@ type Options struct {
 	Decided func(Entry)
 	// Notify, if set, is called when a new request for the application may get another answer.
 	Notify func(namespace, application, cause string)
-	// Nudge is called in place of Notify, if that is not set.
-	//
-	// Deprecated: Use Notify.
-	Nudge func(namespace, application, cause string)
 	// Refresh, if set, is called when an application's facts must be collected again, because its steps in flight changed.
 	Refresh func(namespace, application string)
 	// ExpiresAfter is how long an approval may be acted on; 0 means the product's default.
@@ -93,7 +91,7 @@ type application struct {
 // New loads the bundles through the load gate. A bundle that fails is deferred with bundle.invalid,
 // as in the product; see Problems.
 func New(ctx context.Context, o Options) (*ACM, error) {
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	if err != nil {
 		return nil, fmt.Errorf("loading the library: %w", err)
 	}
@@ -190,11 +188,8 @@ func (a *ACM) newApplication(n applicationKey) *application {
 		Policies: a.bundles, Facts: app, Clock: a.o.Clock, Log: a, NewID: a.newID, ExpiresAfter: expires,
 		BatchTimeout: evaluator.DefaultBatchTimeout,
 		Notify: func(cause string) {
-			switch {
-			case a.o.Notify != nil:
+			if a.o.Notify != nil {
 				a.o.Notify(n.namespace, n.application, cause)
-			case a.o.Nudge != nil:
-				a.o.Nudge(n.namespace, n.application, cause)
 			}
 		},
 	})

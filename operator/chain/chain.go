@@ -198,6 +198,5 @@ func Encode(cluster string, q Question) *acmv1.EvaluateRequest { return acm.Enco
 // Decode converts an ACM's response to the Answer for the request. A response that does not fit the request becomes a failure.
 func Decode(r *acmv1.EvaluateResponse, q Question) Answer {
 	answer := acm.Decode(r, q)
-	answer.Epoch = r.GetEpoch()
 	return answer
 }

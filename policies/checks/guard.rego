@@ -4,7 +4,7 @@
 #   While many pods fail unexpectedly, only pods that are down may be touched. Every bundle needs this check, since it also defers when nothing
 #   is known about the pods.
 #
-#   Turn `hold_departures` on. A pod that is down may hold the only copy of some data. It is then repaired, but not scaled in or swapped.
+#   A pod that is down may hold the only copy of some data. With `hold_departures`, it is then repaired, but not scaled in or swapped.
 #   It may be drained if it has a PVC, if a healthy member has its data, or if its process is gone.
 #
 #   Where a policy reads a database, a member may stop only if one of these is known. Being sick is none of them.
@@ -39,7 +39,7 @@ options := {
 	},
 	"hold_departures": {
 		"type": "boolean",
-		"default": false,
+		"default": true,
 		"description": "in a wide fault, pods that are down are not scaled in or swapped either, nor drained if their data would go; no PVC is deleted while nothing is up",
 	},
 	"data": {
@@ -384,11 +384,9 @@ undoes_swap if {
 
 # METADATA
 # title: Departures are held up
-# description: >
-#   A bundle has to ask for it, because the ACM refuses a bundle whose tests expect another answer. An application that
-#   has never been up has no data to lose.
+# description: An application that has never been up has no data to lose.
 holds_departures if {
-	input.options.guard.hold_departures == true
+	object.get(input.options.guard, "hold_departures", true) == true
 	not input.application.bootstrapping == true
 }
 

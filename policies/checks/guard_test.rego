@@ -8,7 +8,7 @@ pods(n) := {sprintf("db-%d", [i]): {} | some i in numbers.range(0, n - 1)}
 base := {
 	"pods": pods(10),
 	"operation": {"type": "deployment", "pod": "db-5"},
-	"options": {"operations": testing.every_type, "guard": {"hold_departures": true}},
+	"options": {"operations": testing.every_type, "guard": {}},
 }
 
 ask(spec) := testing.library(object.union(base, spec))
@@ -277,8 +277,8 @@ test_claims_of_an_application_that_wants_no_pods_are_deleted if testing.expect(
 	"approve", set(),
 )
 
-test_departures_are_held_only_where_the_bundle_asks_for_it if {
-	plain := {"options": {"operations": testing.every_type, "guard": {}}}
+test_departures_are_not_held_where_the_bundle_says_so if {
+	plain := {"options": {"operations": testing.every_type, "guard": {"hold_departures": false}}}
 	every spec in [releases, shrinks({"ready": false, "wanted": false})] {
 		testing.expect(testing.library(object.union(object.remove(spec, {"options"}), plain)), "approve", set())
 	}

@@ -1,5 +1,7 @@
 // Package quota keeps one namespace from using up what all share. The operator and the ACM keep their per-namespace limits here.
 // The zero value of each type is ready, and safe for concurrent use.
+//
+// It serves this project's binaries, and is no public API.
 package quota
 
 import (

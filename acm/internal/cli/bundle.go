@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -50,7 +49,10 @@ Test the bundle first with acm test DIR. FILE is replaced atomically, so it may 
 			if !strings.HasSuffix(file, ".tar.gz") {
 				return fmt.Errorf("--output is %q, want a name that ends in .tar.gz: an ACM ignores other files", file)
 			}
-			return replaceFile(file, func(out io.Writer) error { return buildBundle(cmd.Context(), out, dirs[0], key) })
+			if isSource(dirs[0]) {
+				return fmt.Errorf("%s is the folder of a Policy, and not of a bundle; ship it with acm policy", dirs[0])
+			}
+			return replaceFile(file, func(out io.Writer) error { return bundle.Build(out, dirs[0], key) })
 		},
 	}
 	f := cmd.Flags()
@@ -59,30 +61,6 @@ Test the bundle first with acm test DIR. FILE is replaced atomically, so it may 
 	f.StringVar(&key.Algorithm, "signing-algorithm", bundle.DefaultAlgorithm, "algorithm of the signature, such as ES256 or HS256")
 	requireFlags(cmd, "output")
 	return cmd
-}
-
-// buildBundle writes the tarball of a bundle's folder. A Policy's folder is packed together with the bundle that it extends.
-func buildBundle(ctx context.Context, out io.Writer, dir string, key bundle.SigningKey) error {
-	if !isSource(dir) {
-		return bundle.Build(out, dir, key)
-	}
-	s, err := readSource(folderAt(dir))
-	if err != nil {
-		return err
-	}
-	files, err := s.base.Exported(ctx, s.extension, s.repository.rootFor(s.policy.Name, s.rego.Root))
-	if err != nil {
-		return err
-	}
-	whole, err := os.MkdirTemp("", "acm-bundle-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(whole)
-	if err := writeFiles(whole, files); err != nil {
-		return err
-	}
-	return bundle.Build(out, whole, key)
 }
 
 // replaceFile replaces a file atomically. On an error the file stays as it was.

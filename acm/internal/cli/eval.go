@@ -74,8 +74,7 @@ A handwritten document may leave out "collectors". All of the bundle's collector
   waiting: [{type: deployment, pod: etcd-0}]
   disabled: [{name: quorum, why: known to be safe tonight}]
 
-With application.runs_actions: true, the rules can ask for built-in actions, as they do in a cluster. Without that key, a note below
-the table names the built-in actions that would run. acm eval runs no action.
+The rules can ask for built-in actions, as they do in a cluster, unless application.runs_actions is false. acm eval runs no action.
 
 --now is RFC 3339 or Unix seconds; the default is when the newest facts were collected, so that recorded facts are fresh.
 The exit code is 0 for any verdict, and 1 if the operation cannot be evaluated.`,
@@ -120,8 +119,6 @@ type evaluation struct {
 	// entries are all decisions, and own is the decision about the operation itself.
 	entries []contract.Entry
 	own     *contract.Entry
-	// withActions are the decisions with application.runs_actions on. They are nil if the operation's file has that key.
-	withActions []contract.Entry
 }
 
 // evaluateOperation reads the files of --facts and --operation, and evaluates them as one request.
@@ -145,12 +142,7 @@ func (o *offlineOptions) evaluateOperation(ctx context.Context, policy contract.
 	if i < 0 {
 		return nil, errors.New("no decision was made")
 	}
-	result := &evaluation{entries: entries, own: &entries[i]}
-	if file.Application.RunsActions == nil {
-		file.Application.RunsActions = new(true)
-		result.withActions = evaluateOnce(ctx, policy, seen, file.toState(name, seen, now), now)
-	}
-	return result, nil
+	return &evaluation{entries: entries, own: &entries[i]}, nil
 }
 
 // loadPolicy loads the bundle or Policy at the path without running its tests. It returns the compiled policy and its name.
@@ -177,10 +169,7 @@ func readFacts(file, at string) (*facts.Snapshot, time.Time, error) {
 	if err != nil {
 		return nil, time.Time{}, fmt.Errorf("reading facts: %w", err)
 	}
-	if err := bundle.RefuseUTF16(file, raw); err != nil {
-		return nil, time.Time{}, err
-	}
-	raw = bundle.WithoutBOM(raw)
+	raw = bundle.ToUTF8(raw)
 	seen, err := facts.FromJSON(raw)
 	if err := checkFile("facts", file, raw, raw, err); err != nil {
 		return nil, time.Time{}, err
@@ -235,6 +224,7 @@ func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snaps
 	})
 
 	fakeClock.SetTime(earliestCollection(source.Snapshot(), now).Add(-time.Second))
+	state.History = historyOfFlight(state, fakeClock.Now())
 	before := *state
 	before.RequestNumber = 1
 	before.Instances = slices.Clone(state.Instances)
@@ -248,6 +238,17 @@ func evaluateOnce(ctx context.Context, policy contract.Policy, seen *facts.Snaps
 	policies.policy = policy
 	state.RequestNumber = 2
 	return log.entriesFor(e.Evaluate(ctx, state), state, now)
+}
+
+// historyOfFlight returns a history that begins at that time, with the approval of each step in flight that takes a pod down.
+func historyOfFlight(state *decision.State, at time.Time) *decision.History {
+	history := &decision.History{Since: decision.Unix(at)}
+	for _, step := range decision.NewFlight(state, at, evaluator.DefaultExpiresAfter).Steps() {
+		if step.TakesDown() {
+			history = history.With(at)
+		}
+	}
+	return history
 }
 
 // emptyPolicy has the manifest of another policy, but no rules.
@@ -377,21 +378,7 @@ func printEntries(out io.Writer, o evalOptions, result *evaluation) error {
 	for _, e := range entries {
 		decisions = append(decisions, decisionlog.DecisionOf(e.Decision))
 	}
-	if err := printTable(out, decisions); err != nil {
-		return err
-	}
-	noteBuiltInActions(o.warnings, result.withActions)
-	return nil
-}
-
-func noteBuiltInActions(out io.Writer, entries []contract.Entry) {
-	for _, e := range entries {
-		for _, n := range e.Decision.Needs {
-			if n.ByACM {
-				fmt.Fprintf(out, "acm: note: a cluster would run the built-in action %s for %s; to see that verdict, set application.runs_actions: true\n", n.Action, n.Subject)
-			}
-		}
-	}
+	return printTable(out, decisions)
 }
 
 func joinReasons(reasons []decision.Reason) string {

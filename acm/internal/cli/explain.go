@@ -42,7 +42,7 @@ The decision is evaluated offline from --facts and --operation, as acm eval does
 	}
 	f := cmd.Flags()
 	o.addFlags(f)
-	f.StringVar(&o.log, "log", "", "decision log that holds the decision, plain or gzip, - for standard input; for example decisions.jsonl")
+	f.StringVar(&o.log, "log", "", "decision log that holds the decision, compressed if its name ends in .gz, - for standard input; for example decisions.jsonl")
 	f.StringVar(&o.id, "id", "", "id of the decision in the log (decision_id), or a prefix of it, for example 0d3f")
 	requireFlags(cmd, "bundle")
 	cmd.MarkFlagsRequiredTogether("facts", "operation")

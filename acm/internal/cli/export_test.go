@@ -41,13 +41,6 @@ func exportedFolder(t *testing.T, policy string) (string, func(file, was, is str
 	return dir, editorOf(t, dir)
 }
 
-// earlierExport is exportedFolder with the folder that the release e252daf5 wrote for exportable.
-func earlierExport(t *testing.T) (string, func(file, was, is string)) {
-	dir := filepath.Join(t.TempDir(), "orders")
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/export-with-origin")))
-	return dir, editorOf(t, dir)
-}
-
 func editorOf(t *testing.T, dir string) func(file, was, is string) {
 	return func(file, was, is string) {
 		text, err := os.ReadFile(filepath.Join(dir, file))
@@ -78,11 +71,9 @@ func TestExport(t *testing.T) {
 		dir, _ := exportedFolder(t, stored)
 		require.Equal(t, exportable, requireOutput(t, 0, "", "policy", dir))
 	})
-	t.Run("a folder is packed with its bundle", func(t *testing.T) {
+	t.Run("a folder is not packed as a bundle", func(t *testing.T) {
 		dir, _ := exportedFolder(t, exportable)
-		tarball := filepath.Join(t.TempDir(), "orders.tar.gz")
-		requireOutput(t, 0, "", "bundle", "build", dir, "-o", tarball)
-		requireOutput(t, 0, "orders.tar.gz: ok", "check", tarball)
+		requireOutput(t, 1, "ship it with acm policy", "bundle", "build", dir, "-o", filepath.Join(t.TempDir(), "orders.tar.gz"))
 	})
 	t.Run("it overwrites nothing", func(t *testing.T) {
 		dir, _ := exportedFolder(t, exportable)
@@ -97,51 +88,6 @@ func namesIn(t *testing.T, dir string) (names []string) {
 		names = append(names, e.Name())
 	}
 	return names
-}
-
-func TestEarlierExport(t *testing.T) {
-	t.Parallel()
-	t.Run("edits go back, also after the conversion", func(t *testing.T) {
-		dir, edit := earlierExport(t)
-		edit("policy.rego", `"message": "clear"`, `"message": "free"`)
-		edit("data.json", `"soak_seconds": 5`, `"soak_seconds": 6`)
-		edit("data.json", ",\n          \"restart\": true", "")
-		edit(".manifest", `"max_age_seconds": 5`, `"max_age_seconds": 7`)
-		out := strings.Join(strings.Fields(requireOutput(t, 0, "", "policy", dir)), " ")
-		for _, want := range []string{
-			"checks: budget: rack: max_groups: 1 guard: true pace: soak_seconds: 6 restart: false collectors: http: max_age_seconds: 7",
-			"extends: default", "maxUnavailable: 2", `rego: | warn contains {"code": "orders.clear", "message": "free"}`, "tests: | test_well",
-		} {
-			require.Contains(t, out, want)
-		}
-		requireOutput(t, 0, "orders: converted", "test", "--update", dir)
-		require.Equal(t, []string{"library.tar.gz", "policy.rego", "policy.yaml", "policy_test.rego"}, namesIn(t, dir))
-		require.ElementsMatch(t, strings.Fields(out), strings.Fields(requireOutput(t, 0, "", "policy", dir)))
-	})
-	t.Run("an edit that would be lost is refused", func(t *testing.T) {
-		dir, edit := earlierExport(t)
-		edit("data.json", `"hold_departures": true`, "")
-		requireOutput(t, 1, "orders/data.json: a Policy cannot express this change", "policy", dir)
-		edit("extends/policy.rego", "approve if", "approve  if")
-		requireOutput(t, 1, "orders/extends/policy.rego: a Policy cannot express this change", "policy", dir)
-		requireOutput(t, 1, "a Policy cannot express this change", "test", "--update", dir)
-		require.FileExists(t, filepath.Join(dir, "data.json"))
-	})
-	t.Run("a second file ships after the conversion", func(t *testing.T) {
-		dir, _ := earlierExport(t)
-		const second = "package apps.orders\n\ndeny contains {\"code\": \"orders.keep\", \"message\": \"m\"} if input.operation.leaves\n"
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "keep.rego"), []byte(second), 0o644))
-		requireOutput(t, 1, "convert the folder with acm test --update", "policy", dir)
-		requireOutput(t, 0, "converted", "test", "--update", dir)
-		requireOutput(t, 0, "orders.keep", "policy", dir)
-	})
-	t.Run("a copy does not ship under the same name", func(t *testing.T) {
-		dir, _ := earlierExport(t)
-		billing := filepath.Join(filepath.Dir(dir), "billing")
-		require.NoError(t, os.CopyFS(billing, os.DirFS(dir)))
-		requireOutput(t, 1, "would replace its rules", "policy", billing)
-		requireOutput(t, 0, "name: billing", "policy", billing, "--name", "billing")
-	})
 }
 
 func TestPolicyFileFails(t *testing.T) {

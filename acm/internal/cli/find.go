@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -89,7 +88,7 @@ func subjectsInFile(file string, isPatch bool) (found []subject) {
 		whole.unreadable = err
 		return []subject{whole}
 	}
-	text := bytes.ReplaceAll(raw, []byte{0}, nil) // so that the patterns match UTF-16 too
+	text := bundle.ToUTF8(raw)
 	switch {
 	case !policyKind.Match(text):
 		return nil

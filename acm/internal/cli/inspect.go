@@ -145,34 +145,11 @@ func formatDecision(r *acmv1.WatchDecisionsResponse) string {
 }
 
 func printApplications(w io.Writer, all []*acmv1.ApplicationStatus) {
-	fmt.Fprintln(w, "APPLICATION\tPOLICY\tREVISION\tDECIDES\tLAST ASKED\tPROBLEM")
+	fmt.Fprintln(w, "APPLICATION\tPOLICY\tREVISION\tLAST ASKED\tPROBLEM")
 	for _, a := range all {
-		fmt.Fprintf(w, "%s/%s\t%s\t%s\t%s\t%s\t%s\n", a.GetApplication().GetNamespace(), a.GetApplication().GetName(), a.GetApplication().GetPolicy(),
-			orDash(a.GetBundleRevision()), decidesColumn(a), formatTime(a.GetLastEvaluate()), problemColumn(a))
+		fmt.Fprintf(w, "%s/%s\t%s\t%s\t%s\t%s\n", a.GetApplication().GetNamespace(), a.GetApplication().GetName(), a.GetApplication().GetPolicy(),
+			orDash(a.GetBundleRevision()), formatTime(a.GetLastEvaluate()), orDash(a.GetBundleError()))
 	}
-}
-
-// decidesColumn returns the column DECIDES. It is "here" for every application, unless the ACM keeps Leases.
-func decidesColumn(a *acmv1.ApplicationStatus) string {
-	switch {
-	case a.GetDeciding():
-		return "here"
-	case a.GetLeaseError() != "":
-		// The other replicas may fail to get the Lease too.
-		return "not here"
-	}
-	return "another replica"
-}
-
-func problemColumn(a *acmv1.ApplicationStatus) string {
-	var all []string
-	if a.GetLeaseError() != "" {
-		all = append(all, "Lease: "+a.GetLeaseError())
-	}
-	if a.GetBundleError() != "" {
-		all = append(all, a.GetBundleError())
-	}
-	return orDash(strings.Join(all, "; "))
 }
 
 func orDash(s string) string { return cmp.Or(s, "-") }

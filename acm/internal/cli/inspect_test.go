@@ -83,7 +83,7 @@ func TestInspectShowsWhatARunningACMSees(t *testing.T) {
 
 	code, out = inspect()
 	require.Zero(t, code, out)
-	require.Regexp(t, `(?m)^default/app +app .* here `, out)
+	require.Regexp(t, `(?m)^default/app +app +\S+ +\d{4}-`, out)
 	code, out = inspect(one...)
 	require.Zero(t, code, out)
 	require.Regexp(t, `(?m)^kubernetes +true `, out)

@@ -11,9 +11,9 @@ import (
 	"assent.dev/assent/acm/internal/policies/engine"
 )
 
-// newGate returns the load gate with the built-in library. serve, eval and test all use it, so they accept the same bundles.
+// newGate returns the load gate of the offline commands. It accepts the same bundles as that of acm serve.
 func newGate(evaluationCPULimit time.Duration) (bundle.Gate, error) {
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	if err != nil {
 		return bundle.Gate{}, err
 	}

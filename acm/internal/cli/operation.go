@@ -33,7 +33,7 @@ type operationFile struct {
 		MaxUnavailable *int   `json:"max_unavailable"`
 		// Bootstrapping is true if no pod has ever been available.
 		Bootstrapping bool `json:"bootstrapping"`
-		// RunsActions is true in a cluster. It is off by default, so that a file without it keeps its verdict.
+		// RunsActions defaults to true, as in a cluster.
 		RunsActions *bool `json:"runs_actions"`
 	} `json:"application"`
 	// Sets default to what the facts' pods show, with max_unavailable 1.
@@ -110,6 +110,7 @@ func readOperation(file string) (*operationFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the operation: %w", err)
 	}
+	raw = bundle.ToUTF8(raw)
 	o := &operationFile{}
 	text := raw
 	err = yaml.UnmarshalStrict(raw, o)
@@ -129,7 +130,7 @@ func readOperation(file string) (*operationFile, error) {
 // other waiting steps.
 func (o *operationFile) toState(policy string, seen *facts.Snapshot, now time.Time) *decision.State {
 	s := &decision.State{Session: decision.Session{ID: "eval", ExclusiveFor: time.Hour}, MaxUnavailable: ptr.Deref(o.Application.MaxUnavailable, 1)}
-	s.RunsActions = ptr.Deref(o.Application.RunsActions, false)
+	s.RunsActions = ptr.Deref(o.Application.RunsActions, true)
 	for _, in := range o.InFlight {
 		o.addInstance(s, in, cmp.Or(in.State, string(decision.Acting)), seen, now)
 	}

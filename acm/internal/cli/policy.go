@@ -114,17 +114,10 @@ func buildPolicy(ctx context.Context, f bundle.Folder) (built, error) {
 		}
 		return built{policy: s.policy, base: s.base, warnings: s.rego.Warnings, locate: s.locate}, nil
 	}
-	if !isExport(f.Path) {
-		return buildOnBundle(f, *policyOfBundle(f.Path))
+	if isExport(f.Path) {
+		return buildExport(ctx, f)
 	}
-	e, err := importPolicy(ctx, f)
-	if err == nil && e.isWholeBundle {
-		err = e.importWholeBundle(ctx)
-	}
-	if err != nil {
-		return built{}, err
-	}
-	return built{policy: e.policy, base: e.base, locate: asFound}, nil
+	return buildOnBundle(f, *policyOfBundle(f.Path))
 }
 
 // buildOnBundle returns the Policy in a bundle's policy.yaml with the bundle's files, unless the Policy names another source for them.

@@ -170,10 +170,17 @@ func loadPolicyDocument(ctx context.Context, gate bundle.Gate, content *bundle.C
 
 // loadPolicyOnBundle loads the bundle that the Policy extends or contains, and then that bundle with the Policy's own rules.
 func loadPolicyOnBundle(ctx context.Context, gate bundle.Gate, content *bundle.Content, p *v1alpha1.Policy) (loaded *bundle.Loaded, report bundle.Report, err error) {
-	baseGate := gate
-	baseGate.Untested = gate.Untested || p.Spec.Extends != "" // the tests of an extended bundle are not the team's
 	extension, extensionSize, err := teampolicy.ExtensionOf(p.Name, p.Spec.PolicyRules)
-	if err == nil {
+	switch {
+	case err != nil:
+	case p.Spec.Extends == "":
+		loaded, report, err = gate.Load(ctx, content)
+	case p.Spec.Rego+p.Spec.Tests != "" && content.IsShipped(): // it has no mistake of its own, and is compiled with the Policy's Rego
+		loaded = &bundle.Loaded{Content: content}
+		loaded.Bundle, err = content.Uncompiled()
+	default:
+		baseGate := gate
+		baseGate.Untested = true // the tests of an extended bundle are not the team's
 		loaded, report, err = baseGate.Load(ctx, content)
 	}
 	if err != nil || extensionSize == 0 {

@@ -32,20 +32,6 @@ func TestPolicyFile(t *testing.T) {
 		_, out := acm("check", write(t, "p.yaml", text))
 		require.Equal(t, "Policy orders: ok, 1 tests passed\n", out)
 	})
-	t.Run("released names of helpers", func(t *testing.T) {
-		file := write(t, "p.yaml", policyHead+`  extends: etcd
-  rego: |
-    warn contains {"code": "orders.note", "message": "the leader hands over"} if { majority; not comes; not asked("member.add") }
-  tests: |
-    test_rule_and_test_find_them if {
-      w := testing.world(testing.healthy("etcd", {"operation": {"type": "deployment", "pod": "etcd-1"}}))
-      policy.list_known with input as w.input with data.facts as w.facts
-      some reason in policy.warn with input as w.input with data.facts as w.facts
-      reason.code == "orders.note"
-    }
-`)
-		require.NotContains(t, requireOutput(t, 0, "1 tests passed", "check", file), "warning")
-	})
 	t.Run("eval", func(t *testing.T) {
 		file := write(t, "p.yaml", policyHead+"  extends: etcd\n  rego: |\n    deny contains {\"code\": \"orders.no\", \"message\": \"never\"} if input.operation.takes_down\n")
 		_, out := eval(t, well, "type: deployment\npod: etcd-1\n", "--bundle", file)

@@ -115,7 +115,7 @@ func (o *previewOptions) printDecisions(out io.Writer, response *acmv1.PreviewRe
 		records = append(records, decisionlog.Record{
 			ID: from.GetDecisionId(), Bundles: decisionlog.BundlesOf(o.policy, from.GetBundleRevision()),
 			Time: now, Application: decisionlog.Application{Namespace: o.namespace, Name: o.application, Policy: o.policy},
-			Epoch: response.GetEpoch(), Preview: true, Decision: d,
+			Preview: true, Decision: d,
 		})
 	}
 	return printJSON(out, records)

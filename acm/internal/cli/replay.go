@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ func replayCommand() *cobra.Command {
 		Use:   "replay --bundle DIR LOG...",
 		Short: "Evaluate a decision log with another revision of a bundle, and show the differences",
 		Long: `Evaluate the inputs of a decision log with another bundle. Print each decision whose verdict, reason codes or approval parameters
-differ. LOG is a file that acm serve --decision-log wrote, plain or compressed with gzip; - is standard input.
+differ. LOG is a file that acm serve --decision-log wrote, compressed if its name ends in .gz; - is standard input.
 
 Only the policy is evaluated again. What the ACM decided without the policy, such as by caps or the age of facts, stays as it was.
 Each record is evaluated alone: a step that is approved now is not in flight in the next record.
@@ -101,6 +102,12 @@ func readLog(in io.Reader, file string, each func(*decisionlog.Record) error) (b
 		}
 		defer f.Close()
 		in = f
+	}
+	if strings.HasSuffix(file, ".gz") {
+		in, err = gzip.NewReader(in)
+		if err != nil {
+			return nil, fmt.Errorf("reading the decision log %s: %w", file, err)
+		}
 	}
 	found := false
 	skipped, err := decisionlog.Read(in, func(r *decisionlog.Record) error {

@@ -164,7 +164,7 @@ func TestReplayReadsGzipAndStandardInputAndPassesOverWhatIsNoDecision(t *testing
 	_, err := w.Write([]byte(log))
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	code := Main([]string{"replay", "--bundle", dir, "-", write(t, "log", log)}, Env{Stdin: &packed, Stdout: &out, Stderr: &out})
+	code := Main([]string{"replay", "--bundle", dir, "-", write(t, "log.gz", packed.String())}, Env{Stdin: strings.NewReader(log), Stdout: &out, Stderr: &out})
 	require.Zero(t, code, out.String())
 	require.Equal(t, "4 decisions: 4 the same, 0 different, 0 not known\n", out.String())
 }
@@ -177,7 +177,7 @@ func TestReplayTellsWhatItCouldNotReadAndReplaysTheRest(t *testing.T) {
 		"a cut line":              {first[:len(first)/2] + "\n" + second, "1 decisions: 1 the same", "log:1: this and 0 other lines are incomplete, so their decisions are not known: unexpected end of JSON input"},
 		"a cut end":               {"serving\n" + log + first[:40], "2 decisions: 2 the same", "log:4: this and 0 other lines"},
 		"only cut lines":          {first[:99] + "\n" + first[:100] + "\n", "0 decisions: 0 the same", "log:1: this and 1 other lines"},
-		"fields of another type":  {strings.Replace(log, `"epoch":0`, `"epoch":"0"`, 1), "1 decisions: 1 the same", "log:1: this and 0 other lines"},
+		"fields of another type":  {strings.Replace(log, `"request":2`, `"request":"2"`, 1), "1 decisions: 1 the same", "log:1: this and 0 other lines"},
 		"another policy contract": {strings.Replace(log, `"contract":"v1"`, `"contract":"v2"`, 1), "1 decisions: 1 the same", `1 decisions are not replayed: recorded under policy contract "v2", and this acm knows "v1"`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -200,6 +200,7 @@ func TestReplaySaysWhatIsWrongWithALog(t *testing.T) {
 		want string
 	}{
 		"no file":        {[]string{"/nowhere"}, "acm: reading the decision log: open /nowhere: no such file"},
+		"no gzip":        {[]string{write(t, "log.gz", "plain, and long enough")}, "log.gz: gzip: invalid header"},
 		"no log":         {[]string{write(t, "log", "{}\nx\n")}, "log: none of its 2 lines is a decision; want what acm serve --decision-log writes"},
 		"another policy": {[]string{write(t, "log", other)}, "acm: no decision is of policy app, only of: redis"},
 		"no argument":    {nil, "acm: want at least one decision log, as in: acm replay --bundle DIR LOG..."},

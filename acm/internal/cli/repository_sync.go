@@ -169,8 +169,7 @@ func (r repository) writeLinks(part bundle.OPAFolder) error {
 	if r.outdatedLinks(part) == nil {
 		return nil
 	}
-	// Earlier releases exported plain files to "library", which would conflict with the archive.
-	for _, old := range append(linkedRoots(r.folder), "library") {
+	for _, old := range append(linkedRoots(r.folder), plainLibrary) {
 		if err := os.RemoveAll(linkFolder(r.folder, old)); err != nil {
 			return err
 		}

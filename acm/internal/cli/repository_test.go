@@ -150,18 +150,4 @@ func TestRepository(t *testing.T) {
 		requireShell(t, "", "rm -r x")
 		require.Equal(t, policy, requireOutput(t, 0, "", "policy", "teams/a"))
 	})
-	t.Run("a released export", func(t *testing.T) {
-		dir := t.TempDir()
-		require.NoError(t, os.CopyFS(filepath.Join(dir, "a"), os.DirFS("testdata/released-export")))
-		t.Chdir(dir)
-		require.Equal(t, exportable, requireOutput(t, 0, "", "policy", "a"))
-		requireOutput(t, 0, "a: ok, 1 tests passed", "test", "a")
-		requireShell(t, "", `printf 'package apps.default_test\ntest_more if data.apps.default.defer\n' > a/more_test.rego`)
-		requireOutput(t, 0, "a: ok, 2 tests passed", "check", "a")
-		requireShell(t, "", "rm a/more_test.rego")
-		requireOutput(t, 0, "wrote", "test", "--update", "a")
-		require.Equal(t, exportable, requireOutput(t, 0, "", "policy", "a"))
-		exportTo(t, "b", exportable)
-		requireShell(t, "PASS: 2/2", "opa test .")
-	})
 }

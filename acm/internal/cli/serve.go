@@ -92,7 +92,6 @@ is refused. Without them nothing is encrypted, which is safe only on a single ma
 	f.StringVar(&o.console, "console", "", "loopback address of the console, a page that shows what waits and why, for example 127.0.0.1:8082; empty: none")
 	f.StringVar(&o.webhook, "webhook", "", "address of the admission webhook that makes drains wait while no operator answers, such as :9444. It needs --tls-cert; empty: none")
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig; empty: $KUBECONFIG, or the cluster it runs in")
-	f.String("namespace", "", "has no effect; accepted for manifests that set it")
 	f.StringVar(&o.decisionLog, "decision-log", "", "file that decisions are appended to as JSON lines. It is recreated if it is moved or deleted; - is standard output, empty: none")
 	f.IntVar(&o.logSize, "decision-log-max-size", 100, "MiB after which the file is rotated; the old file gets the time in its name")
 	f.IntVar(&o.logKeep, "decision-log-keep", 5, "how many of the rotated files are kept")

@@ -149,7 +149,7 @@ func TestServeDecidesFromARealClusterAndKeepsNoLease(t *testing.T) {
 	decided(one, acmv1.Verdict_VERDICT_DENY, "redis.frozen")
 	_, text = get(t, one.metrics+"/metrics")
 	require.Contains(t, text, `assent_acm_bundle_invalid{policy="redis"} 1`)
-	require.Contains(t, text, `assent_acm_lease_held{application="app",cluster="",namespace="default"} 1`)
+	require.Contains(t, text, `assent_acm_last_evaluate_age_seconds{application="app",cluster="",namespace="default"}`)
 	bundletest.Write(t, dir, "redis", bundletest.Bundle("redis"))
 	decided(one, acmv1.Verdict_VERDICT_APPROVE, "")
 

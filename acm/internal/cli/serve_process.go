@@ -27,6 +27,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decisionlog"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/engine"
 	"assent.dev/assent/acm/internal/policies/sandboxed"
 	"assent.dev/assent/acm/internal/policies/teampolicy"
 	"assent.dev/assent/acm/internal/serving/access"
@@ -70,10 +71,11 @@ func newProcess(o serveOptions, config *rest.Config, newID func() string, decisi
 	if err != nil {
 		return nil, fmt.Errorf("creating the Kubernetes client: %w", err)
 	}
-	gate, err := newGate(o.evaluationCPULimit)
+	library, err := bundle.BuiltInLibrary()
 	if err != nil {
 		return nil, err
 	}
+	gate := engine.Gate(library, o.evaluationCPULimit)
 	gate.Passed = shippedTestCounts()
 	gate.Sandbox = sandboxed.Mounted(o.evaluationCPULimit)
 	p := &process{log: log, decisions: decisionlog.New(decisions, decisionlog.MaskOf(o.mask), log.WithName("decisions"))}
@@ -220,9 +222,6 @@ func (p *process) listProblems() []string {
 	}
 	if lastError := p.bundles.LastError(); lastError != "" {
 		lines = append(lines, "bundles: "+lastError)
-	}
-	if polled := p.bundles.Polled(); polled != "" {
-		lines = append(lines, "bundles: "+polled)
 	}
 	if problem := p.pods.Problem(); problem != "" {
 		lines = append(lines, "kubernetes: "+problem)

@@ -119,7 +119,7 @@ func copyOfBase(p *v1alpha1.Policy) string {
 // keepBase writes the repository's copy of a Policy's bundle, unless baseOf finds that bundle anyway.
 func (r repository) keepBase(p *v1alpha1.Policy, base *bundle.Content) error {
 	found, err := r.baseOf(p)
-	if err == nil && (found.Digest == base.Digest || base.WasShipped()) {
+	if err == nil && (found.Digest == base.Digest || base.IsShipped()) {
 		return nil
 	}
 	text, err := json.Marshal(textsOf(base.All()))
@@ -159,4 +159,8 @@ func writtenPolicy(dir string) *v1alpha1.Policy {
 	}
 	p, _ := onlyPolicy(filepath.Join(dir, bundle.PolicyFile)) //nolint:errcheck // as above
 	return p
+}
+
+func folderAt(dir string) bundle.Folder {
+	return bundle.Folder{Name: filepath.Base(realPath(dir)), Path: dir}
 }

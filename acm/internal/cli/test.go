@@ -48,7 +48,7 @@ So is each rule, override and window of a team that has fired in no test, in no 
 	}
 	addKeyFlags(cmd.Flags(), &v.key)
 	cmd.Flags().BoolVarP(&v.quiet, "quiet", "q", false, "print no line for a test that passes")
-	cmd.Flags().BoolVar(&v.update, "update", false, "write what opa test needs for each folder, and convert the exports of earlier releases")
+	cmd.Flags().BoolVar(&v.update, "update", false, "write what opa test needs for each folder, and convert a Policy that was exported as a whole bundle")
 	cmd.Flags().BoolVar(&v.failOnWarnings, "fail-on-warnings", false, "fail a Policy or bundle that has a warning")
 	cmd.Flags().BoolVar(&v.allStates, "all-states", false, "try each risky step in every state, not only in the smallest; about ten times as slow")
 	cmd.Flags().StringVar(&v.junitFile, "junit", "", "also write the results to this file as JUnit XML, for example junit.xml")
@@ -76,9 +76,10 @@ func (v *validator) testBundle(ctx context.Context, out io.Writer, f bundle.Fold
 	for _, w := range slices.Concat(loaded.Bundle.Warnings, v.findIdle(ctx, loaded, "", "")) {
 		fmt.Fprintf(out, "%s%s\n", warningPrefix(w), w)
 	}
-	if !factsUpToDate || !v.runExtraTestChecks(ctx, out, f.Name, loaded) {
+	if !factsUpToDate {
 		return report.Results, false
 	}
+	v.checkStates(ctx, out, f.Name, loaded)
 	return report.Results, printSummaryLine(out, f, loaded)
 }
 
@@ -91,9 +92,6 @@ func printSummaryLine(out io.Writer, f bundle.Folder, loaded *bundle.Loaded) boo
 	case f.Tarball && len(report.Results) == 0:
 		fmt.Fprintf(out, "%s: ok, built without its tests, revision %s\n", f.Name, loaded.Policy.Revision())
 		return true
-	case report.Failed > 0:
-		printOutdated(out, f.Name, report)
-		return true
 	case report.Passed == 0:
 		fmt.Fprintf(out, "%s: FAILED, no tests\n", f.Name)
 		return false
@@ -103,10 +101,6 @@ func printSummaryLine(out io.Writer, f bundle.Folder, loaded *bundle.Loaded) boo
 	}
 	fmt.Fprintf(out, "%s: ok, %d tests passed, %d skipped, coverage %.1f %%, revision %s\n", f.Name, report.Passed, report.Skipped, report.Coverage, loaded.Policy.Revision())
 	return true
-}
-
-func printOutdated(out io.Writer, name string, report bundle.Report) {
-	fmt.Fprintf(out, "%s: ok, but %d of %d tests expect what an earlier release did\n", name, report.Failed, report.Passed+report.Failed)
 }
 
 // warningPrefix returns "warning: ", or nothing for a warning that fails the command.

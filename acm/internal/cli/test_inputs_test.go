@@ -49,7 +49,7 @@ func TestEvalActions(t *testing.T) {
 		require.Regexp(t, `(?s)defer .*\(needs\) leader.transfer +db-0 \(built-in action\)`, evaluate(t, "runs_actions: true"))
 	})
 	t.Run("not given", func(t *testing.T) {
-		require.Regexp(t, `(?s)approve .*built-in action leader.transfer for db-0`, evaluate(t, ""))
+		require.Equal(t, evaluate(t, "runs_actions: true"), evaluate(t, ""))
 	})
 	t.Run("off", func(t *testing.T) {
 		require.NotContains(t, evaluate(t, "runs_actions: false"), "built-in")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,23 +15,19 @@ import (
 // statesTimeout ends the exhaustive check of rules that are far slower than the shipped ones.
 const statesTimeout = 2 * time.Minute
 
-// runExtraTestChecks runs what acm test does beyond acm check: it fails outdated tests, and runs the exhaustive check. It reports whether no
-// test has failed.
-func (v *validator) runExtraTestChecks(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) bool {
-	if slices.ContainsFunc(loaded.Bundle.Warnings, func(w bundle.Problem) bool { return w.OutdatedTest }) {
-		fmt.Fprintf(out, "%s: FAILED, a test expects what an earlier release did; a running ACM loads the rules, with a warning\n", name)
-		return false
+// checkStates runs the exhaustive check, and prints what it finds.
+func (v *validator) checkStates(ctx context.Context, out io.Writer, name string, loaded *bundle.Loaded) {
+	policy, isRego := loaded.Policy.(*engine.Policy)
+	if !isRego {
+		return
 	}
-	if policy, isRego := loaded.Policy.(*engine.Policy); isRego {
-		ctx, cancel := context.WithTimeout(ctx, statesTimeout)
-		defer cancel()
-		depth := exhaustive.Smallest
-		if v.allStates {
-			depth = exhaustive.All
-		}
-		printStates(out, name, exhaustive.Check(ctx, policy, loaded.Bundle, depth))
+	ctx, cancel := context.WithTimeout(ctx, statesTimeout)
+	defer cancel()
+	depth := exhaustive.Smallest
+	if v.allStates {
+		depth = exhaustive.All
 	}
-	return true
+	printStates(out, name, exhaustive.Check(ctx, policy, loaded.Bundle, depth))
 }
 
 // findIdle returns the warnings about a team's rules, overrides and windows that never have an effect. acm check finds none.

@@ -41,3 +41,9 @@ func TestStates(t *testing.T) {
 		})
 	}
 }
+
+func TestTestPrintsAWrongApprovalAsATestAndStillPasses(t *testing.T) {
+	out := requireOutput(t, 0, "test_no_stop_that_may_lose_data if {", "test", write(t, "p.yaml", policyHead+"  extends: default\n  checks: {guard: false}\n"))
+	require.Contains(t, out, "warning: Policy ")
+	requireOutput(t, 0, "no wrong verdict in", "test", write(t, "p.yaml", policyHead+"  extends: default\n"))
+}

@@ -135,12 +135,8 @@ func (v *validator) reportPolicy(ctx context.Context, out io.Writer, name string
 	if reportCheckFailure(out, name, loaded) {
 		return false
 	}
-	if v.isTest && !v.runExtraTestChecks(ctx, out, name, loaded) {
-		return false
-	}
-	if loaded.Tests.Failed > 0 {
-		printOutdated(out, name, loaded.Tests)
-		return true
+	if v.isTest {
+		v.checkStates(ctx, out, name, loaded)
 	}
 	fmt.Fprintf(out, "%s: ok, %d tests passed\n", name, report.Passed)
 	return true

@@ -103,21 +103,3 @@ func (v *validator) validateSource(ctx context.Context, out io.Writer, f bundle.
 	}
 	return v.validateOnBundle(ctx, out, f.Name, s.base, s.policy, s.locate)
 }
-
-// validateExport validates a folder that an earlier release exported, as its Policy.
-func (v *validator) validateExport(ctx context.Context, out io.Writer, f bundle.Folder) (_ []bundle.TestResult, passed bool) {
-	e, err := importPolicy(ctx, f)
-	if err != nil && !isReleasedExport(f.Path) {
-		return nil, printRefusal(out, f.Name, err)
-	}
-	fmt.Fprintf(out, "warning: %s: an earlier release exported it, so opa test may disagree with the ACM; convert it with: acm test --update %s\n",
-		f.Name, shellPath(f.Path))
-	if err != nil { // earlier releases tested each export as a bundle, so a team may have added files
-		fmt.Fprintf(out, "warning: %s is tested as a bundle: %v\n", f.Name, err)
-	}
-	if err != nil || e.isWholeBundle {
-		return v.validateBundle(ctx, out, f)
-	}
-	locate := func(found bundle.Problems) bundle.Problems { return e.folder.InExport(e.extension, found) }
-	return v.validateOnBundle(ctx, out, f.Name, e.base, e.policy, locate)
-}

@@ -2410,8 +2410,7 @@ type EvaluateRequest struct {
 	Pods                      []*PodVersion       `protobuf:"bytes,9,rep,name=pods,proto3" json:"pods,omitempty"`
 	Disabled                  []*DisabledCheck    `protobuf:"bytes,10,rep,name=disabled,proto3" json:"disabled,omitempty"`
 	Forced                    []*Forced           `protobuf:"bytes,11,rep,name=forced,proto3" json:"forced,omitempty"`
-	// One for each set and one for the application. An operator that sends none sends no history either, and none of
-	// Instance.down, cap_unit, cap_exempt and denial_token.
+	// One for each set and one for the application.
 	Caps    []*Cap   `protobuf:"bytes,12,rep,name=caps,proto3" json:"caps,omitempty"`
 	History *History `protobuf:"bytes,13,opt,name=history,proto3" json:"history,omitempty"`
 	// Absent unless the last answer had takes_omitted.
@@ -2588,9 +2587,6 @@ type EvaluateResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SessionId     string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
 	RequestNumber uint64                 `protobuf:"varint,2,opt,name=request_number,json=requestNumber,proto3" json:"request_number,omitempty"`
-	// Transitions of the Lease under which the ACM decides; 0 from an ACM without a Lease, such as Assent's.
-	// An operator may drop an answer with a lower one than it has seen.
-	Epoch int64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// One per instance that waits or whose denial is to be looked at again, in the order decided.
 	Decisions []*Decision `protobuf:"bytes,4,rep,name=decisions,proto3" json:"decisions,omitempty"`
 	// Why the newest content of the application's policy is refused, as "file:line: message" and not longer than 1,024 bytes; empty when
@@ -2644,13 +2640,6 @@ func (x *EvaluateResponse) GetSessionId() string {
 func (x *EvaluateResponse) GetRequestNumber() uint64 {
 	if x != nil {
 		return x.RequestNumber
-	}
-	return 0
-}
-
-func (x *EvaluateResponse) GetEpoch() int64 {
-	if x != nil {
-		return x.Epoch
 	}
 	return 0
 }
@@ -2907,7 +2896,7 @@ type Reason struct {
 	Kind ReasonKind `protobuf:"varint,7,opt,name=kind,proto3,enum=acm.v1.ReasonKind" json:"kind,omitempty"`
 	// The one pod that the reason is about; empty if there is none, or several.
 	Subject string `protobuf:"bytes,8,opt,name=subject,proto3" json:"subject,omitempty"`
-	// Without ends, the operator looks the code up in a table of the codes that earlier releases have shipped.
+	// Without ends, the reason has no meaning: the operator derives none from its code.
 	Ends ReasonEnd  `protobuf:"varint,9,opt,name=ends,proto3,enum=acm.v1.ReasonEnd" json:"ends,omitempty"`
 	Cost ReasonCost `protobuf:"varint,10,opt,name=cost,proto3,enum=acm.v1.ReasonCost" json:"cost,omitempty"`
 	// A JSON object that accepts just this reason when it is merged into a Policy's spec.checks; empty if there is none. At most 256 bytes.
@@ -3159,10 +3148,9 @@ func (x *WatchRequest) GetReportsForPreview() bool {
 // WatchResponse is a notification to ask again, unless it has bundle_error and no cause.
 type WatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What changed: facts, bundle or lease. For people and metrics; the operator just asks again.
+	// What changed: facts or bundle. For people and metrics; the operator just asks again.
 	// Or preview: a preview waits for the current state; see WatchRequest.
 	Cause string `protobuf:"bytes,1,opt,name=cause,proto3" json:"cause,omitempty"`
-	Epoch int64  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// As in EvaluateResponse, but absent when nothing is said about it. While no operation is open the operator asks nothing and hears
 	// of it only here. So it comes when the stream begins, without a cause, and whenever it changes.
 	BundleError   *string `protobuf:"bytes,3,opt,name=bundle_error,json=bundleError,proto3,oneof" json:"bundle_error,omitempty"`
@@ -3207,13 +3195,6 @@ func (x *WatchResponse) GetCause() string {
 	return ""
 }
 
-func (x *WatchResponse) GetEpoch() int64 {
-	if x != nil {
-		return x.Epoch
-	}
-	return 0
-}
-
 func (x *WatchResponse) GetBundleError() string {
 	if x != nil && x.BundleError != nil {
 		return *x.BundleError
@@ -3231,11 +3212,11 @@ type PreviewRequest struct {
 	Zone string   `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
 	// What a deployment would bring. A pod that none names has no revision_to and no images.
 	Updates []*PreviewUpdate `protobuf:"bytes,6,rep,name=updates,proto3" json:"updates,omitempty"`
-	// Default: the type's first stage. An earlier ACM ignores this field, so compare it with Decision.stage.
+	// Default: the type's first stage. Another ACM may ignore this field, so compare it with Decision.stage.
 	Stage Stage `protobuf:"varint,7,opt,name=stage,proto3,enum=acm.v1.Stage" json:"stage,omitempty"`
 	// As in Instance; empty for none.
 	Cause string `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
-	// Decide as in mode Enforce, whatever the Policy's mode is. An earlier ACM ignores this field, and approves with its warning.
+	// Decide as in mode Enforce, whatever the Policy's mode is. Another ACM may ignore this field, and approve with its warning.
 	Enforced bool `protobuf:"varint,9,opt,name=enforced,proto3" json:"enforced,omitempty"`
 	// The application's pods as the caller has just read them. The ACM defers with facts.behind until its facts are as new.
 	Seen          []*PodVersion `protobuf:"bytes,10,rep,name=seen,proto3" json:"seen,omitempty"`
@@ -3433,7 +3414,6 @@ type PreviewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order in which Evaluate would take them, each as if the approved ones before it were in flight.
 	Decisions     []*Decision `protobuf:"bytes,1,rep,name=decisions,proto3" json:"decisions,omitempty"`
-	Epoch         int64       `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3475,16 +3455,9 @@ func (x *PreviewResponse) GetDecisions() []*Decision {
 	return nil
 }
 
-func (x *PreviewResponse) GetEpoch() int64 {
-	if x != nil {
-		return x.Epoch
-	}
-	return 0
-}
-
 type ListApplicationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// With a name, only the applications of this namespace and name are listed, in any cluster. An earlier ACM lists all.
+	// With a name, only the applications of this namespace and name are listed, in any cluster. Another ACM may list all.
 	Application   *Application `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3573,18 +3546,12 @@ func (x *ListApplicationsResponse) GetApplications() []*ApplicationStatus {
 
 // ApplicationStatus is one application as this replica sees it.
 type ApplicationStatus struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Application *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
-	// Always true for an ACM without Leases, whose epoch is 0 and whose lease_error is empty.
-	Deciding       bool   `protobuf:"varint,2,opt,name=deciding,proto3" json:"deciding,omitempty"`
-	Epoch          int64  `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	BundleRevision string `protobuf:"bytes,4,opt,name=bundle_revision,json=bundleRevision,proto3" json:"bundle_revision,omitempty"`
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Application    *Application           `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
+	BundleRevision string                 `protobuf:"bytes,4,opt,name=bundle_revision,json=bundleRevision,proto3" json:"bundle_revision,omitempty"`
 	// File and line of what is wrong with the newest bundle; empty when all is well.
-	BundleError  string                 `protobuf:"bytes,5,opt,name=bundle_error,json=bundleError,proto3" json:"bundle_error,omitempty"`
-	LastEvaluate *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=last_evaluate,json=lastEvaluate,proto3" json:"last_evaluate,omitempty"`
-	// Why this replica could not take or renew the application's Lease when it last tried; empty when it could, or when another
-	// one holds it.
-	LeaseError    string `protobuf:"bytes,7,opt,name=lease_error,json=leaseError,proto3" json:"lease_error,omitempty"`
+	BundleError   string                 `protobuf:"bytes,5,opt,name=bundle_error,json=bundleError,proto3" json:"bundle_error,omitempty"`
+	LastEvaluate  *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=last_evaluate,json=lastEvaluate,proto3" json:"last_evaluate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3626,20 +3593,6 @@ func (x *ApplicationStatus) GetApplication() *Application {
 	return nil
 }
 
-func (x *ApplicationStatus) GetDeciding() bool {
-	if x != nil {
-		return x.Deciding
-	}
-	return false
-}
-
-func (x *ApplicationStatus) GetEpoch() int64 {
-	if x != nil {
-		return x.Epoch
-	}
-	return 0
-}
-
 func (x *ApplicationStatus) GetBundleRevision() string {
 	if x != nil {
 		return x.BundleRevision
@@ -3659,13 +3612,6 @@ func (x *ApplicationStatus) GetLastEvaluate() *timestamppb.Timestamp {
 		return x.LastEvaluate
 	}
 	return nil
-}
-
-func (x *ApplicationStatus) GetLeaseError() string {
-	if x != nil {
-		return x.LeaseError
-	}
-	return ""
 }
 
 type GetApplicationRequest struct {
@@ -4791,15 +4737,14 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\n" +
 	"ZonesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe6\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdd\x01\n" +
 	"\x10EvaluateResponse\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12%\n" +
-	"\x0erequest_number\x18\x02 \x01(\x04R\rrequestNumber\x12\x14\n" +
-	"\x05epoch\x18\x03 \x01(\x03R\x05epoch\x12.\n" +
+	"\x0erequest_number\x18\x02 \x01(\x04R\rrequestNumber\x12.\n" +
 	"\tdecisions\x18\x04 \x03(\v2\x10.acm.v1.DecisionR\tdecisions\x12!\n" +
 	"\fbundle_error\x18\x05 \x01(\tR\vbundleError\x12#\n" +
-	"\rtakes_omitted\x18\x06 \x01(\bR\ftakesOmitted\"\x81\a\n" +
+	"\rtakes_omitted\x18\x06 \x01(\bR\ftakesOmittedJ\x04\b\x03\x10\x04R\x05epoch\"\x81\a\n" +
 	"\bDecision\x12\x1f\n" +
 	"\vdecision_id\x18\x01 \x01(\tR\n" +
 	"decisionId\x12\x1c\n" +
@@ -4853,12 +4798,11 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x04undo\x18\x05 \x01(\bR\x04undo\"u\n" +
 	"\fWatchRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12.\n" +
-	"\x13reports_for_preview\x18\x02 \x01(\bR\x11reportsForPreview\"t\n" +
+	"\x13reports_for_preview\x18\x02 \x01(\bR\x11reportsForPreview\"k\n" +
 	"\rWatchResponse\x12\x14\n" +
-	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12&\n" +
+	"\x05cause\x18\x01 \x01(\tR\x05cause\x12&\n" +
 	"\fbundle_error\x18\x03 \x01(\tH\x00R\vbundleError\x88\x01\x01B\x0f\n" +
-	"\r_bundle_error\"\xde\x02\n" +
+	"\r_bundle_errorJ\x04\b\x02\x10\x03R\x05epoch\"\xde\x02\n" +
 	"\x0ePreviewRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12)\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x15.acm.v1.OperationTypeR\x04type\x12\x12\n" +
@@ -4885,23 +4829,18 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
 	"\rImagesToEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"N\n" +
 	"\x0fPreviewResponse\x12.\n" +
-	"\tdecisions\x18\x01 \x03(\v2\x10.acm.v1.DecisionR\tdecisions\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\"P\n" +
+	"\tdecisions\x18\x01 \x03(\v2\x10.acm.v1.DecisionR\tdecisionsJ\x04\b\x02\x10\x03R\x05epoch\"P\n" +
 	"\x17ListApplicationsRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\"Y\n" +
 	"\x18ListApplicationsResponse\x12=\n" +
-	"\fapplications\x18\x01 \x03(\v2\x19.acm.v1.ApplicationStatusR\fapplications\"\xaa\x02\n" +
+	"\fapplications\x18\x01 \x03(\v2\x19.acm.v1.ApplicationStatusR\fapplications\"\x87\x02\n" +
 	"\x11ApplicationStatus\x125\n" +
-	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12\x1a\n" +
-	"\bdeciding\x18\x02 \x01(\bR\bdeciding\x12\x14\n" +
-	"\x05epoch\x18\x03 \x01(\x03R\x05epoch\x12'\n" +
+	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\x12'\n" +
 	"\x0fbundle_revision\x18\x04 \x01(\tR\x0ebundleRevision\x12!\n" +
 	"\fbundle_error\x18\x05 \x01(\tR\vbundleError\x12?\n" +
-	"\rlast_evaluate\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\flastEvaluate\x12\x1f\n" +
-	"\vlease_error\x18\a \x01(\tR\n" +
-	"leaseError\"N\n" +
+	"\rlast_evaluate\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\flastEvaluateJ\x04\b\x02\x10\x03J\x04\b\x03\x10\x04J\x04\b\a\x10\bR\bdecidingR\x05epochR\vlease_error\"N\n" +
 	"\x15GetApplicationRequest\x125\n" +
 	"\vapplication\x18\x01 \x01(\v2\x13.acm.v1.ApplicationR\vapplication\"\xcb\x02\n" +
 	"\x16GetApplicationResponse\x121\n" +

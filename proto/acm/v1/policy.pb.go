@@ -287,8 +287,7 @@ type GetPolicyResponse struct {
 	// The rules that decide, for an ACM that starts while they cannot be had. The operator stores them unread. Absent if it has them.
 	LastGood       []byte `protobuf:"bytes,7,opt,name=last_good,json=lastGood,proto3" json:"last_good,omitempty"`
 	LastGoodDigest string `protobuf:"bytes,8,opt,name=last_good_digest,json=lastGoodDigest,proto3" json:"last_good_digest,omitempty"`
-	// Names the tests that passed with an earlier release and fail now. The rules decide all the same.
-	// Warnings about wrong thresholds and raw facts are given here too.
+	// The warnings about thresholds and raw facts of a wrong type. The rules decide all the same.
 	OutdatedTests string `protobuf:"bytes,9,opt,name=outdated_tests,json=outdatedTests,proto3" json:"outdated_tests,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -628,7 +627,7 @@ type MemberSight struct {
 	Pod   string                 `protobuf:"bytes,2,opt,name=pod,proto3" json:"pod,omitempty"`
 	// Empty when they do.
 	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
-	// An older ACM names none.
+	// An ACM must name the kind of each problem: the operator derives none from the text.
 	Kind          ProblemKind `protobuf:"varint,4,opt,name=kind,proto3,enum=acm.v1.ProblemKind" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1,4 +1,6 @@
 // Package buildinfo reports the version of the running binary.
+//
+// It serves this project's binaries, and is no public API.
 package buildinfo
 
 import (

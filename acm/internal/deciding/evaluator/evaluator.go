@@ -50,7 +50,6 @@ type Evaluator struct {
 	collected contract.Manifest
 	// reservations are those of the last answer. Previews and Inspect read them.
 	reservations []decision.Reservation
-	observed     observedHistory
 	flight       flightTracker
 	seen         seenPods
 	view         *decision.View
@@ -121,7 +120,7 @@ func (ev *Evaluator) decideRequest(ctx context.Context, s *decision.State, now t
 		ev.Facts.Refresh()
 	}
 	ev.Facts.KeepFresh(waitsUntil(s, now))
-	ev.lastRequest = reopenDenials(ev.completeRequest(s, ev.answeredFrom, flight, now), flight, policy.Revision(), now)
+	ev.lastRequest = reopenDenials(completeRequest(s, ev.answeredFrom, flight, now), flight, policy.Revision(), now)
 	b := ev.newBatch(ctx, ev.lastRequest, policy, ev.answeredFrom, flight, now)
 	b.tooNew = s.Session.TooNew(ev.ExpiresAfter)
 	answer := decision.Answer{SessionID: s.Session.ID, RequestNumber: s.RequestNumber, Decisions: b.decideAll(ctx)}

@@ -104,7 +104,7 @@ func (ev *Evaluator) decidePreview(ctx context.Context, q Query, policy contract
 		return ev.deferAll(s, fault), fault
 	}
 	flight := decision.NewFlight(s, now, ev.ExpiresAfter)
-	b := ev.newBatch(ctx, ev.completeRequest(s, snapshot, flight, now), policy, snapshot, flight, now)
+	b := ev.newBatch(ctx, completeRequest(s, snapshot, flight, now), policy, snapshot, flight, now)
 	b.locked = maps.Clone(flight.Steps())
 	b.fresh.ofPreview = true
 	decisions := b.decideAll(ctx)

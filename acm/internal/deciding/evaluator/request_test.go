@@ -106,18 +106,6 @@ func TestThePolicySeesTheOperatorsHistoryAndTheApprovalsOfTheSameRequest(t *test
 	require.Equal(t, map[string]int{"a-3": 1, "a-2": 1, "a-1": 2}, seen)
 }
 
-func TestWithoutTheOperatorsHistoryEachPodThatWasSeenToGoCountsOnce(t *testing.T) {
-	c := newFixture(t)
-	drained := runs(1, "d1")
-	drained.Stage = decision.StageDrain
-	for _, i := range []decision.Instance{drained, waits(1), runs(1, "d2"), runs(2, "d3"), waits(3)} {
-		c.ask(i)
-	}
-	h := c.log[len(c.log)-1].Question.History
-	require.Len(t, h.Approved, 2)
-	require.Equal(t, decision.Unix(t0), h.Since)
-}
-
 func TestAStepThatAnotherReplicaApprovedNeedsNewFactsToo(t *testing.T) {
 	for name, trace := range map[string]func(*decision.State){
 		"history": func(s *decision.State) { s.History.Approved = []float64{decision.Unix(t0)} },

@@ -31,7 +31,7 @@ const (
 // loadShipped loads a Policy that extends a shipped bundle.
 func loadShipped(t *testing.T, name string, e bundle.Extension) contract.Policy {
 	t.Helper()
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	content, err := bundle.Shipped(builtin.Files(), name)
 	require.NoError(t, err)

@@ -10,7 +10,6 @@ import (
 	"github.com/itchyny/gojq"
 
 	"assent.dev/assent/acm/internal/model/facts"
-	"assent.dev/assent/acm/internal/systems/common/ask"
 )
 
 // In jq a missing key is null, so `.State == "ok"` is false once a server has renamed that key. That is a guess, and no fact.
@@ -31,7 +30,7 @@ type keyRead struct {
 // So it keeps a true that follows from a missing key in another way, as in `.sealed | not`.
 // A condition that reads a missing key is dropped, and its member is not known to be healthy.
 func (m Mapping) forgetGuesses(ctx context.Context, member *facts.Member, a answer) {
-	if a.mappedByStatus || ask.IsAsReleased(ctx) {
+	if a.mappedByStatus {
 		return
 	}
 	for field, value := range map[string]**bool{"healthy": &member.Healthy, "caught_up": &member.CaughtUp, "voter": &member.Voter} {

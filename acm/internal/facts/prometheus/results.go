@@ -75,7 +75,7 @@ func (r *result) valueForPod(pod string) (float64, error) {
 
 // rawOf returns the raw facts by name, with the reasons for failed queries under "unknown".
 // It fails if those reasons would replace a query of that name, since a rule would read them as the query's value.
-// Parse cannot reject the name, because released versions accept it.
+// Parse cannot reject the name, because a stored Policy may have it.
 func rawOf(results map[string]*result) (map[string]any, error) {
 	raw, unknown := map[string]any{}, map[string]any{}
 	for name, r := range results {

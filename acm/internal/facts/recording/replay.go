@@ -173,7 +173,7 @@ func (p *replay) acceptsConnections(pod string) bool {
 // A pod's own answer comes before one for all pods. A request without an answer is added to missing.
 func (p *replay) answerRequest(address *url.URL, requestBody []byte, _ func() (int, []byte, error)) (int, []byte, error) {
 	pod := p.podNameByIP[address.Hostname()]
-	path := p.recordedPathFor(normalizeURL(address.RequestURI()))
+	path := normalizeURL(address.RequestURI())
 	fill := strings.NewReplacer("{namespace}", p.Namespace, "{application}", p.Application, "{pod}", pod).Replace
 	fits := func(answerPod string, anyPort, exactBody bool) func(Answer) bool {
 		return func(a Answer) bool {
@@ -183,7 +183,7 @@ func (p *replay) answerRequest(address *url.URL, requestBody []byte, _ func() (i
 			if pod == "" {
 				return normalizeURL(fill(a.URL)) == normalizeURL(address.String())
 			}
-			return a.Pod == answerPod && answersPath(normalizeURL(fill(a.Path)), path) && (anyPort || strconv.Itoa(a.Port) == address.Port())
+			return a.Pod == answerPod && normalizeURL(fill(a.Path)) == path && (anyPort || strconv.Itoa(a.Port) == address.Port())
 		}
 	}
 	// A pod's own port may have come from an annotation, so a port only chooses between two answers.
@@ -209,32 +209,6 @@ func (p *replay) answerRequest(address *url.URL, requestBody []byte, _ func() (i
 		return 0, nil, errors.New("not recorded")
 	}
 	return p.Answers[at].toResponse()
-}
-
-// natsStreams is the only request for /jsz that earlier releases of the bundle nats made.
-const natsStreams = "/jsz?streams=true&limit=1000000"
-
-// recordedPathFor returns the path whose answer serves a request. That is the request's own, unless it is for /jsz and the recording has
-// only natsStreams. Such a recording lists no consumers. A Policy may also have added a query to that bundle's only request for /healthz.
-func (p *replay) recordedPathFor(requested string) string {
-	isRecorded := func(path string) bool {
-		return slices.ContainsFunc(p.Answers, func(a Answer) bool { return answersPath(normalizeURL(a.Path), path) })
-	}
-	if strings.HasPrefix(requested, "/jsz") && !isRecorded(requested) && isRecorded(natsStreams) {
-		return natsStreams
-	}
-	withQuery := slices.IndexFunc(p.Answers, func(a Answer) bool { return strings.HasPrefix(a.Path, "/healthz?") })
-	if requested == "/healthz" && !isRecorded(requested) && withQuery >= 0 && isRecorded(natsStreams) {
-		return normalizeURL(p.Answers[withQuery].Path)
-	}
-	return requested
-}
-
-// answersPath reports whether an answer to the recorded path fits the requested one. It also does if the request only adds the size of
-// a page: recordings for the bundle nats were made without one.
-func answersPath(recorded, requested string) bool {
-	size, addsSize := strings.CutPrefix(requested, recorded+"&limit=")
-	return recorded == requested || (addsSize && strings.Trim(size, "0123456789") == "")
 }
 
 // addMissing records a request that the recording has no answer to. pod is empty if the address is no pod's.

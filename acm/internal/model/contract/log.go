@@ -18,8 +18,6 @@ type Entry struct {
 	Application decision.ApplicationRef
 	Session     string
 	Request     uint64
-	// Epoch is always 0, as in the protocol for an ACM without a Lease. It stays for released users of inprocess.Entry.
-	Epoch int64
 	// Key is the Key of the decided instance. It is empty for a forced step.
 	Key string
 	// Question is the policy's input. It is nil if the ACM decided without evaluating the policy.

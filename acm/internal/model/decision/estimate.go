@@ -12,7 +12,7 @@ import (
 const lostAfter = 30 * time.Second
 
 // Estimated returns a copy of the state with caps that are estimated from the facts.
-// It is for requests without the operator's count: a preview, `acm eval`, and a request from an operator that sends no caps.
+// It is for requests without the operator's count: a preview, and `acm eval`.
 func (s *State) Estimated(snapshot *facts.Snapshot, flight *Flight, now time.Time) *State {
 	taken := map[string][]string{}
 	eachDownPod(snapshot, flight, func(_, set string, index int) {

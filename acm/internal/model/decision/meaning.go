@@ -49,8 +49,8 @@ type Meaning struct {
 // outageAccepted is the setting that lifts the reasons of checks.restart.final.
 const outageAccepted = `{"restart":{"outage":"unavoidable"}}`
 
-// MeaningIn reads the keys ends, cost and setting of a reason, or of a rule's METADATA. It ignores a wrong value, since a rule that was
-// written for an earlier release may use those keys for something else.
+// MeaningIn reads the keys ends, cost and setting of a reason, or of a rule's METADATA. It ignores a wrong value, since a stored rule
+// may use those keys for something else.
 func MeaningIn(fields map[string]any) Meaning {
 	var m Meaning
 	if ends, _ := fields["ends"].(string); slices.Contains(Ends, End(ends)) {

@@ -56,7 +56,7 @@ func TestADecisionIsOneLineThatTellsEverything(t *testing.T) {
 		"labels":  map[string]any{"namespace": "default", "application": "etcd", "policy": "etcd"},
 		"bundles": map[string]any{"etcd": map[string]any{"revision": "etcd-1"}},
 		"metrics": map[string]any{"timer_rego_query_eval_ns": 250000.0},
-		"session": "s-1", "request": 7.0, "epoch": 0.0, "contract": "v1",
+		"session": "s-1", "request": 7.0, "contract": "v1",
 		"result": map[string]any{
 			"operation": "op-1", "type": "deployment", "stage": "remove", "set": "etcd", "pod": "etcd-1", "verdict": "defer",
 			"reasons":       []any{map[string]any{"code": "quorum.majority", "message": "1 of 3", "retry_after_seconds": 2.5, "details": map[string]any{"up": 1.0}}},

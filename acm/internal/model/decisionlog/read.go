@@ -3,7 +3,6 @@ package decisionlog
 import (
 	"bufio"
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,13 +19,10 @@ type Skipped struct {
 	Why           error
 }
 
-// Read calls each for every decision of a log, in order, and stops at the first error. The log may be compressed with gzip.
+// Read calls each for every decision of a log, in order, and stops at the first error.
 func Read(from io.Reader, each func(*Record) error) (Skipped, error) {
 	var skipped Skipped
-	lines, err := decompressIfGzip(from)
-	if err != nil {
-		return skipped, err
-	}
+	lines := bufio.NewReaderSize(from, 64<<10)
 	for number := 1; ; number++ {
 		line, err := lines.ReadBytes('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -83,22 +79,4 @@ func mayBeDecision(line []byte) bool {
 		return true
 	}
 	return line[0] == '{' && !json.Valid(line)
-}
-
-// decompressIfGzip returns a buffered reader of the log's text, whether or not it is compressed.
-func decompressIfGzip(from io.Reader) (*bufio.Reader, error) {
-	const size = 64 << 10
-	lines := bufio.NewReaderSize(from, size)
-	magic, err := lines.Peek(2)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("reading the decision log: %w", err)
-	}
-	if !bytes.Equal(magic, []byte{0x1f, 0x8b}) {
-		return lines, nil
-	}
-	unpacked, err := gzip.NewReader(lines)
-	if err != nil {
-		return nil, fmt.Errorf("reading the decision log: %w", err)
-	}
-	return bufio.NewReaderSize(unpacked, size), nil
 }

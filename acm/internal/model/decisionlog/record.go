@@ -19,13 +19,11 @@ type Record struct {
 	Time        time.Time   `json:"timestamp"`
 	Application Application `json:"labels"`
 	// Bundles has the evaluated revision under the policy's name. It is absent if no bundle was evaluated.
-	Bundles map[string]Bundle `json:"bundles,omitempty"`
-	Session string            `json:"session,omitempty"`
-	Request uint64            `json:"request,omitempty"`
-	// Epoch is always 0. It stays for programs that read the log.
-	Epoch    int64    `json:"epoch"`
-	Preview  bool     `json:"preview,omitempty"`
-	Decision Decision `json:"result"`
+	Bundles  map[string]Bundle `json:"bundles,omitempty"`
+	Session  string            `json:"session,omitempty"`
+	Request  uint64            `json:"request,omitempty"`
+	Preview  bool              `json:"preview,omitempty"`
+	Decision Decision          `json:"result"`
 	// Metrics are absent if the policy was not evaluated.
 	Metrics *Metrics `json:"metrics,omitempty"`
 	// Contract is the version of the policy contract that the input and the facts follow.

@@ -1,20 +1,28 @@
 package bundle
 
 import (
+	_ "embed" // for public_helpers.txt
 	"io/fs"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	builtin "assent.dev/assent/bundles"
 )
 
-// helpersAsOf is the release whose helpers take precedence over a variable that a Policy does not declare. Rego reads `x = 1` and
-// `list[x]` as a use of the rule x if there is one, so each later helper would change the meaning of somebody's variable.
-const helpersAsOf = "a7a09de6"
+// publicHelpersText lists the helpers of each shipped bundle that a Policy may call or extend. All others are private, so bundles can
+// change them freely.
+//
+// A helper with a * takes precedence over a variable that a Policy does not declare. Rego reads `x = 1` and `list[x]` as a use of the
+// rule x if there is one, so each further * would change the meaning of somebody's variable.
+//
+//go:embed public_helpers.txt
+var publicHelpersText string
 
-// publicHelpersAsOf is the last release whose helpers a Policy may call or extend. Later ones are private, so bundles can change them freely.
-const publicHelpersAsOf = "e252daf5"
+// regoRuleHead matches the name at the start of a rule.
+var regoRuleHead = regexp.MustCompile(`(?m)^(?:default )?(\w+)`)
 
 // borrowedHelpers returns the names of the extended bundle's public helpers that a Policy's Rego or tests use, and do not define.
 func (b *Bundle) borrowedHelpers(extended map[string][]*ast.Rule) (names []string) {
@@ -33,7 +41,7 @@ func (b *Bundle) borrowedHelpers(extended map[string][]*ast.Rule) (names []strin
 		if isTaken || !mentioned.Contains(ast.Var(name)) || isPrivateHelper(b.Manifest.Policy, name) {
 			continue
 		}
-		if !mayBeVariable(team, ast.Var(name)) || !isLaterHelper(b.Manifest.Policy, name) {
+		if !mayBeVariable(team, ast.Var(name)) || !yieldsToVariable(b.Manifest.Policy, name) {
 			names = append(names, name)
 		}
 	}
@@ -99,44 +107,53 @@ func assignableVariables(r *ast.Rule) ast.VarSet {
 	return found
 }
 
-// isLaterHelper reports whether a shipped bundle has gained the helper after helpersAsOf. It is false for any other bundle.
-func isLaterHelper(policy, name string) bool {
-	rules, err := releasedRules(helpersAsOf, policy)
-	return err == nil && rules[name] == nil
+// publicHelpers returns a bundle's entries in publicHelpersText. It returns nil if the bundle has no line there.
+func publicHelpers(policy string) []string {
+	for line := range strings.Lines(publicHelpersText) {
+		if entries := strings.Fields(line); entries[0] == policy+":" {
+			return entries[1:]
+		}
+	}
+	return nil
 }
 
-// isPrivateHelper reports whether the shipped bundle of that name has gained the helper after publicHelpersAsOf.
+// yieldsToVariable reports whether a Policy's variable takes precedence over the helper. It is false for a bundle that is not listed.
+func yieldsToVariable(policy, name string) bool {
+	public := publicHelpers(policy)
+	return public != nil && !slices.Contains(public, name+"*")
+}
+
+// isPrivateHelper reports whether the shipped bundle of that name has the helper, and does not offer it to Policies.
 func isPrivateHelper(policy, name string) bool {
 	return privateHelpers(builtin.Files(), policy)[name]
 }
 
-// privateHelpers returns the names that a bundle in these folders has, and did not have at publicHelpersAsOf.
+// privateHelpers returns the helpers that a bundle in these folders has, and that are not public.
 func privateHelpers(bundles fs.FS, policy string) map[string]bool {
 	current, err := Shipped(bundles, policy)
 	if err != nil {
 		return nil // The helpers of somebody else's bundle are public.
 	}
 	names := current.ruleNames()
-	if released, err := releasedBundle(publicHelpersAsOf, policy); err == nil {
-		for name := range released.ruleNames() {
-			delete(names, name)
-		}
+	for _, entry := range publicHelpers(policy) {
+		delete(names, strings.TrimSuffix(entry, "*"))
+	}
+	for output := range outputs {
+		delete(names, output)
 	}
 	return names
 }
 
-// releasedRules returns the rules of a released bundle's main package by name.
-func releasedRules(commit, policy string) (map[string][]*ast.Rule, error) {
-	content, err := releasedBundle(commit, policy)
-	if err != nil {
-		return nil, err
+// ruleNames returns the names of the rules in the content's Rego, without those of its tests.
+func (c *Content) ruleNames() map[string]bool {
+	names := map[string]bool{}
+	for rel, raw := range c.Files {
+		if !strings.HasSuffix(rel, regoSuffix) || strings.HasSuffix(rel, testSuffix) {
+			continue
+		}
+		for _, head := range regoRuleHead.FindAllSubmatch(raw, -1) {
+			names[string(head[1])] = true
+		}
 	}
-	b, err := content.Uncompiled()
-	if err != nil {
-		return nil, err
-	}
-	if err := b.parseModules(content); err != nil {
-		return nil, err
-	}
-	return b.extendedRules(), nil
+	return names
 }

@@ -3,36 +3,53 @@ package bundle
 import (
 	"io/fs"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
-	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/stretchr/testify/require"
 
 	builtin "assent.dev/assent/bundles"
 	"assent.dev/assent/policies"
 )
 
-// A released Policy may call any helper of its bundle. To rename one, add a line to the bundle's file in the folder renamed.
-func TestReleasedHelpersStay(t *testing.T) {
-	folders, err := fs.ReadDir(builtin.Files(), ".")
-	require.NoError(t, err)
-	for _, folder := range folders {
-		withPolicies := releases[slices.Index(releases, publicHelpersAsOf) : len(releases)-2]
-		for _, commit := range withPolicies {
-			released, err := releasedRules(commit, folder.Name())
-			if err != nil {
-				require.ErrorIs(t, err, fs.ErrNotExist, "the bundle came later")
-			}
-			today := rulesForPolicy(t, folder.Name(), strings.Join(sortedKeys(released), " "))
-			for name, rules := range released {
-				require.Contains(t, sortedKeys(today), name, "%s at %s", folder.Name(), commit)
-				require.Len(t, today[name][0].Head.Args, len(rules[0].Head.Args), "%s of %s at %s", name, folder.Name(), commit)
+// A stored Policy may call any public helper, so none may be renamed or change its number of arguments.
+func TestPublicHelpersStay(t *testing.T) {
+	arguments := map[string]int{}
+	for line := range strings.Lines(publicHelpersText) {
+		policy, _, _ := strings.Cut(line, ":")
+		content, err := Shipped(builtin.Files(), policy)
+		require.NoError(t, err)
+		b, err := content.Uncompiled()
+		require.NoError(t, err)
+		require.NoError(t, b.parseModules(content))
+		rules := b.extendedRules()
+		for _, entry := range publicHelpers(policy) {
+			name := strings.TrimSuffix(entry, "*")
+			require.Contains(t, sortedKeys(rules), name, policy)
+			if count := len(rules[name][0].Head.Args); count > 0 {
+				arguments[policy+"."+name] = count
 			}
 		}
 	}
+	require.Equal(t, map[string]int{
+		"cloudnative_pg.has_current_metrics": 1, "cloudnative_pg.is_streaming": 1, "cloudnative_pg.is_up": 1, "cloudnative_pg.lags_of": 1,
+		"elasticsearch.by_acm": 1, "elasticsearch.first_ten": 1, "elasticsearch.is_master_eligible": 1, "elasticsearch.stays_up": 1, "elasticsearch.tier_of": 1,
+		"elasticsearch.with_exclusion_need": 1,
+		"etcd.belongs_to_pod":               2, "etcd.by_acm": 1, "etcd.can_request": 1, "etcd.incarnation_of": 1, "etcd.index_of": 1,
+		"etcd.name_of": 1, "etcd.peer_url": 1,
+		"galera.index_of": 1, "galera.is_going_down": 1,
+		"kafka.step_needs_vote_of": 1,
+		"mongodb.by_acm":           1,
+		"mysql.by_acm":             1,
+		"nats.ends_with_restart":   1,
+		"patroni.by_acm":           1, "patroni.keeps_up_with_writes": 1,
+		"rabbitmq.reset_warning": 1, "rabbitmq.time_of_day": 1,
+		"redis.by_acm": 1, "redis.ends_with_handover": 1,
+		"redis_cluster.by_acm": 1, "redis_cluster.ends_with_handover": 1, "redis_cluster.hands_over_to_working_disk": 1,
+		"redis_replication.assumes_no_failover": 1, "redis_replication.repeats_not_on_disk": 1, "redis_replication.step_empties": 1,
+		"zookeeper.is_serving_voter": 1, "zookeeper.only_guards_second_ensemble": 1, "zookeeper.weight_left": 1, "zookeeper.weight_of": 1,
+	}, arguments)
 }
 
 func TestPrivateHelpers(t *testing.T) {
@@ -44,35 +61,6 @@ func TestPrivateHelpers(t *testing.T) {
 	require.False(t, privateHelpers(bundles, "mongodb")["running_backup"])
 	require.True(t, privateHelpers(bundles, "later")["helper"])
 	require.False(t, privateHelpers(bundles, "of_a_platform")["helper"])
-}
-
-// rulesForPolicy returns the rules that a shipped bundle offers to a Policy with that Rego.
-func rulesForPolicy(t *testing.T, folder, rego string) map[string][]*ast.Rule {
-	content, err := Shipped(builtin.Files(), folder)
-	require.NoError(t, err)
-	if renamed := content.renamedHelpers(content.policyName(), rego); renamed != nil {
-		content.Files[renamedHelpersFile] = renamed
-	}
-	b, err := content.Uncompiled()
-	require.NoError(t, err)
-	require.NoError(t, b.parseModules(content))
-	return b.extendedRules()
-}
-
-func TestRenamedHelpers(t *testing.T) {
-	t.Run("a word in a comment or a string is no use", func(t *testing.T) {
-		require.NotContains(t, rulesForPolicy(t, "etcd", "x := \"it comes\" # as it comes"), "comes")
-		require.Contains(t, rulesForPolicy(t, "etcd", "x if { \"#\"; comes }"), "comes")
-	})
-	t.Run("a copy of a released bundle keeps its own helpers", func(t *testing.T) {
-		files, err := ReleasedFiles("1fb9910f")
-		require.NoError(t, err)
-		bundles, err := fs.Sub(files, "bundles")
-		require.NoError(t, err)
-		released, err := Shipped(bundles, "etcd")
-		require.NoError(t, err)
-		require.Nil(t, released.renamedHelpers("etcd", "x if comes"))
-	})
 }
 
 // A shipped reason that counted as a team's would hold the very action that ends it.

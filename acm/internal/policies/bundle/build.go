@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -72,10 +73,10 @@ func checkSource(dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("a bundle is a folder with a %s: %w", manifestName, err)
 	}
-	if _, err := ParseManifest(file, raw); err != nil {
+	if _, err := ParseManifest(file, ToUTF8(raw)); err != nil {
 		return "", err
 	}
-	if len(WithoutBOM(raw)) < len(raw) {
+	if !bytes.Equal(ToUTF8(raw), raw) {
 		return "", problemsIn(file, "begins with a byte order mark, which OPA's bundle format does not allow; save it as UTF-8 without one")
 	}
 	c, err := Read(Folder{Name: filepath.ToSlash(filepath.Clean(dir)), Path: base})

@@ -2,17 +2,15 @@ package bundle
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
-	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/open-policy-agent/opa/v1/util"
 )
 
-// Earlier releases exported a Policy as a whole bundle. Such a folder is still read, and acm bundle build still packs a Policy in this form.
 const (
 	// ExportFolder holds the files that are not part of the bundle. OPA reads hidden folders, and the ACM does not.
 	ExportFolder = ".assent"
@@ -33,52 +31,6 @@ test_never_approves_blind if {
 	}
 }
 `
-
-// Exported returns the files of an exported folder for the bundle with an extension. It compiles nothing, so that a Policy with a mistake
-// can be debugged. root is the folder's name below data.apps.
-func (c *Content) Exported(ctx context.Context, e Extension, root string) (map[string][]byte, error) {
-	if splitField(e.Rego) != nil {
-		return nil, problemsIn("spec.rego", "it has several files, which only a Policy can hold; ship it with acm policy")
-	}
-	base, err := c.Uncompiled()
-	if err != nil {
-		return nil, err
-	}
-	if e.Tests == "" {
-		e.Tests = fmt.Sprintf(firstTests, base.Manifest.Policy)
-	}
-	whole, b, err := c.uncompiledWith(e)
-	if err != nil {
-		return nil, err
-	}
-	files, err := c.extendedFiles(whole)
-	if err != nil {
-		return nil, InSpec(ProblemsOf(err))
-	}
-	for rel, raw := range whole.Files {
-		if strings.HasSuffix(rel, regoSuffix) {
-			continue
-		}
-		files[rel], err = indentedJSON(json.RawMessage(raw))
-		if err != nil {
-			return nil, err
-		}
-	}
-	files[ownRules] = b.withHeader(inlineRules, e.Rego)
-	files[ownTests] = b.withHeader(inlineTests, e.Tests)
-	rel, collected, err := whole.CollectedFile(ctx)
-	if err != nil {
-		return nil, InSpec(ProblemsOf(err))
-	}
-	if rel != "" {
-		files[rel] = collected
-	}
-	files, err = toExportRoot(files, base.Manifest.Policy, root)
-	if err == nil && root != base.Manifest.Policy {
-		files[testingFile], err = forwardedHelpers(base.Manifest.Policy, root)
-	}
-	return files, err
-}
 
 // uncompiledWith returns this bundle with an extension, and its result of Uncompiled.
 func (c *Content) uncompiledWith(e Extension) (*Content, *Bundle, error) {
@@ -111,6 +63,9 @@ func indentedJSON(value any) ([]byte, error) {
 	err := encoder.Encode(value)
 	return text.Bytes(), err
 }
+
+// writtenHeader matches what withHeader writes, also after opa fmt and with Windows line ends.
+var writtenHeader = regexp.MustCompile(`^package [a-z0-9_.]+\s*\n(\s*import data\.(acm|acm\.testing|apps\.\w+ as policy|apps\.\w+_test\.collected)\s*\n)*`)
 
 // withHeader returns the text of a Policy's field with the package line and the imports that the field may leave out.
 func (b *Bundle) withHeader(file, text string) []byte {

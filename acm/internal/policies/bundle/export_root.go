@@ -46,15 +46,6 @@ func CanBeRoot(name string) bool {
 	return policyName.MatchString(name) && !isReservedInRego(name) && !builtInNames()[name]
 }
 
-// toExportRoot returns the files under the export's root, with tests that use the helpers of testingFile.
-func toExportRoot(files map[string][]byte, bundle, root string) (map[string][]byte, error) {
-	moved, err := moveRoot(files, bundle, root)
-	if tests, has := moved[ownTests]; has && bundle != root {
-		moved[ownTests] = withHelpersOf(root, tests)
-	}
-	return moved, err
-}
-
 // withHelpersOf returns tests that use the helpers of testingFile in place of the library's.
 func withHelpersOf(root string, tests []byte) []byte {
 	if !libraryHelpers.Match(tests) {
@@ -67,15 +58,6 @@ func withHelpersOf(root string, tests []byte) []byte {
 	return importLines.ReplaceAllFunc(tests, func(lines []byte) []byte { // in the order of opa fmt
 		return bytes.Join(slices.SortedFunc(bytes.Lines(lines), bytes.Compare), nil)
 	})
-}
-
-// toBundleRoot is the inverse of toExportRoot.
-func toBundleRoot(files map[string][]byte, bundle, root string) (map[string][]byte, error) {
-	moved, err := moveRoot(files, root, bundle)
-	if tests, has := moved[ownTests]; has {
-		moved[ownTests] = bytes.ReplaceAll(tests, []byte(helpersOf(bundle)), []byte("data.acm.testing"))
-	}
-	return moved, err
 }
 
 func helpersOf(root string) string { return "data.apps." + root + "_test.testing" }
@@ -124,7 +106,7 @@ func moveRego(text []byte, from, to string) []byte {
 
 func editJSON(raw []byte, edit func(map[string]any)) ([]byte, error) {
 	var document map[string]any
-	if err := util.UnmarshalJSON(WithoutBOM(raw), &document); err != nil {
+	if err := util.UnmarshalJSON(raw, &document); err != nil {
 		return nil, err
 	}
 	edit(document)

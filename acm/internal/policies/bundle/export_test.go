@@ -36,7 +36,7 @@ func (m *Manager) WatchNothing(err error, atOnce bool) {
 		if atOnce {
 			return nil, err
 		}
-		return unavailableWatcher(err), nil
+		return &watcher{add: func(string) error { return err }, close: func() error { return nil }}, nil
 	}
 }
 

@@ -39,9 +39,6 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 			c.Files[path.Join(l.Content.Name, rel)] = raw
 		}
 	}
-	if renamed := l.Content.renamedHelpers(l.Bundle.Manifest.Policy, e.Rego+"\n"+e.Tests); renamed != nil {
-		c.Files[path.Join(l.Content.Name, renamedHelpersFile)] = renamed
-	}
 	if e.Rego != "" {
 		c.Files[inlineRules] = []byte(e.Rego)
 	}
@@ -52,11 +49,8 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 	if onlyThresholds && l.Bundle.Compiler != nil {
 		c.sameRules = l.Bundle
 	}
-	if e.Tests != "" && l.Content.isShipped() {
-		c.OverShipped = &e
-	}
 	var manifest map[string]any
-	err := util.UnmarshalJSON(WithoutBOM(l.Content.Files[manifestName]), &manifest)
+	err := util.UnmarshalJSON(l.Content.Files[manifestName], &manifest)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 	"assent.dev/assent/acm/internal/policies/engine"
 )
 
@@ -30,4 +31,22 @@ func TestPoliciesThatShareACompilerAreTriedWithTheirOwnThresholds(t *testing.T) 
 		warnings := fmt.Sprint(loaded.Bundle.Warnings)
 		require.Equal(t, careless, strings.Contains(warnings, "approves when nothing can be known"), warnings)
 	}
+}
+
+func TestCachingLibrary(t *testing.T) {
+	library, err := bundle.CachingLibrary()
+	require.NoError(t, err)
+	load := func(files bundletest.Files) *bundle.Loaded {
+		content, err := readOne(t, bundletest.Write(t, t.TempDir(), "redis", files))
+		require.NoError(t, err)
+		loaded, report, err := engine.Gate(library, 0).Load(t.Context(), content)
+		require.NoError(t, err)
+		require.Equal(t, 2, report.Passed)
+		return loaded
+	}
+	files := bundletest.Bundle("redis")
+	first := load(files)
+	require.Same(t, first.Bundle.Compiler, load(files).Bundle.Compiler)
+	edited := files.With(bundletest.Files{"policy.rego": files["policy.rego"] + "\n# edited\n"})
+	require.NotSame(t, first.Bundle.Compiler, load(edited).Bundle.Compiler)
 }

@@ -128,8 +128,7 @@ func (g Gate) loadMounted(ctx context.Context, c *Content) (*Loaded, Report, err
 	return loaded, report, err
 }
 
-// compileAndTest compiles a bundle, builds its policy, and runs its tests. Tests that passed with an earlier release and fail now are
-// warnings.
+// compileAndTest compiles a bundle, builds its policy, and runs its tests.
 func (g Gate) compileAndTest(ctx context.Context, c *Content) (*Loaded, Report, error) {
 	b, err := g.Library.compileBundle(c)
 	if err != nil {
@@ -140,19 +139,15 @@ func (g Gate) compileAndTest(ctx context.Context, c *Content) (*Loaded, Report, 
 		return nil, Report{}, c.withLineNumbers(err, b.Manifest)
 	}
 	earlier := Report{Passed: g.Passed[b.Revision]}
-	if g.Untested || earlier.Passed > 0 {
+	if g.Untested || c.PassedBefore || earlier.Passed > 0 {
 		return &Loaded{Bundle: b, Policy: policy, Tests: earlier, Content: c}, earlier, nil
 	}
 	var firings *Firings
-	if g.RecordsFirings && (c.ofPolicy || !c.isShipped()) {
+	if g.RecordsFirings && (c.ofPolicy || !c.IsShipped()) {
 		firings = newFirings(b, g.Library, c.ofPolicy)
 		defer firings.endTests()
 	}
-	report, err := g.testBundle(ctx, c, b, firings)
-	if report.Failed > 0 && g.passedEarlier(ctx, c, b) {
-		b.Warnings = append(report.outdatedTestWarnings(), b.Warnings...)
-		return &Loaded{Bundle: b, Policy: policy, Tests: report, Content: c}, report, nil
-	}
+	report, err := g.testBundle(ctx, b, firings)
 	if report.Failed > 0 {
 		// A fact that never exists may well be why a test fails, so those warnings come first.
 		likelyCauses := slices.DeleteFunc(Problems(b.Warnings), func(p Problem) bool { return !p.FailsCheck })
@@ -202,21 +197,8 @@ func (l *Library) compileBundle(c *Content) (*Bundle, error) {
 		b.modules = same.modules
 		b.Compiler = same.Compiler
 		b.sharedTesting = same.sharedTesting
-	} else {
-		if err := b.parseModules(c); err != nil {
-			return nil, err
-		}
-		if err := b.separateTeamRules(); err != nil {
-			return nil, err
-		}
-		schemas, err := b.sharedSchemas()
-		if err != nil {
-			return nil, err
-		}
-		b.Compiler, err = l.compileModules(b.Data, false, l.modules, b.modules, schemas)
-		if err != nil {
-			return nil, err
-		}
+	} else if err := l.compileOrReuse(b, c); err != nil {
+		return nil, err
 	}
 	problems, warnings := lintBundle(b, l)
 	if len(problems) > 0 {
@@ -229,6 +211,47 @@ func (l *Library) compileBundle(c *Content) (*Bundle, error) {
 	return b, nil
 }
 
+// compileOrReuse is compileRules, unless the library's cache has the result.
+func (l *Library) compileOrReuse(b *Bundle, c *Content) error {
+	if l.cache == nil {
+		return l.compileRules(b, c)
+	}
+	key := fmt.Sprintf("%s %t %s", digestOfFiles(c.Files), c.PassedBefore, c.Name)
+	if cached, found := l.cache.Get(key); found {
+		same := cached.(*Bundle)
+		b.modules = same.modules
+		b.tests = same.tests
+		b.joined = same.joined
+		b.Compiler = same.Compiler
+		b.sharedTesting = same.sharedTesting
+		return nil
+	}
+	if err := l.compileRules(b, c); err != nil {
+		return err
+	}
+	l.cache.Add(key, b)
+	return nil
+}
+
+// compileRules parses the content's Rego into b, and compiles all but the tests.
+func (l *Library) compileRules(b *Bundle, c *Content) error {
+	if err := b.parseModules(c); err != nil {
+		return err
+	}
+	if err := b.separateTeamRules(); err != nil {
+		return err
+	}
+	schemas, err := b.sharedSchemas()
+	if err != nil {
+		return err
+	}
+	b.Compiler = l.newCompiler(b.Data)
+	if c.PassedBefore {
+		ignoreTypeErrors(b.Compiler)
+	}
+	return compileModules(b.Compiler, l.modules, b.modules, schemas)
+}
+
 // revisionOf returns the bundle's revision: a label, and a digest of the content and the library.
 func (l *Library) revisionOf(m Manifest, c *Content) string {
 	label := cmp.Or(m.Revision, m.Policy)
@@ -238,7 +261,7 @@ func (l *Library) revisionOf(m Manifest, c *Content) string {
 
 // parseModules parses the content's Rego files into b.modules and b.tests. The error is a Problems.
 func (b *Bundle) parseModules(c *Content) error {
-	var problems, inRegoV0 Problems
+	var problems Problems
 	for _, rel := range sortedKeys(c.Files) {
 		if !strings.HasSuffix(rel, regoSuffix) {
 			continue
@@ -246,23 +269,11 @@ func (b *Bundle) parseModules(c *Content) error {
 		file := path.Join(c.Name, rel)
 		modules, err := b.parseAll(file, c.Files[rel])
 		if err != nil {
-			found := ProblemsOf(err)
-			if strings.HasPrefix(found[0].Message, oldRego) {
-				inRegoV0 = append(inRegoV0, found...)
-				continue
-			}
-			problems = append(problems, found...)
+			problems = append(problems, ProblemsOf(err)...)
 			continue
 		}
 		hasFiles := isPolicyField(file) && splitField(string(c.Files[rel])) != nil
 		problems = append(problems, b.addModules(file, modules, hasFiles)...)
-	}
-	if len(inRegoV0) > 0 {
-		// Suggest one command that lists the old files. On the whole folder, opa fmt would stop at a v1 file.
-		for _, another := range inRegoV0[1:] {
-			inRegoV0[0].Message += " " + another.File
-		}
-		return inRegoV0[:1]
 	}
 	if len(problems) > 0 {
 		return problems.sortByPlace()
@@ -307,26 +318,44 @@ func wrongPackage(m *ast.Module, rel string, of Manifest) Problem {
 // packagePath returns "apps", "redis" for package apps.redis.
 func packagePath(m *ast.Module) []string { return pathOf(m.Package.Path)[1:] }
 
-// compileModules compiles modules together under the restricted capabilities. forTests enables print statements, and rewrites the test
-// rules. The error is a Problems.
-func (l *Library) compileModules(data map[string]any, forTests bool, parts ...map[string]*ast.Module) (*ast.Compiler, error) {
-	all := map[string]*ast.Module{}
-	for _, part := range parts {
-		maps.Copy(all, part)
-	}
-	c := ast.NewCompiler().
+// newCompiler returns a strict compiler with the restricted capabilities.
+func (l *Library) newCompiler(data map[string]any) *ast.Compiler {
+	return ast.NewCompiler().
 		WithCapabilities(l.capabilities).
 		WithStrict(true).
 		WithSchemas(l.schemas).
 		WithUseTypeCheckAnnotations(true).
-		WithEnablePrintStatements(forTests).
-		WithRewriteTestRules(forTests). // both sides of a test's comparison get a variable, whose value a failure shows
 		WithPathConflictsCheck(func(p []string) (bool, error) { return pathExists(data, p), nil })
+}
+
+// ignoreTypeErrors makes a compiler drop the errors of its type check, and no others. The check must still run: the evaluation of
+// `with f as g` needs the types of the functions, and without them a joined function would hold nothing.
+func ignoreTypeErrors(c *ast.Compiler) {
+	var before ast.Errors
+	remember := func(c *ast.Compiler) *ast.Error {
+		before = slices.Clone(c.Errors)
+		return nil
+	}
+	restore := func(c *ast.Compiler) *ast.Error {
+		c.Errors = before
+		return nil
+	}
+	c.SetErrorLimit(0).
+		WithStageAfterID(ast.StageCheckRecursion, ast.CompilerStageDefinition{Name: "RememberErrors", Stage: remember}).
+		WithStageAfterID(ast.StageCheckTypes, ast.CompilerStageDefinition{Name: "RestoreErrors", Stage: restore})
+}
+
+// compileModules compiles modules together. The error is a Problems.
+func compileModules(c *ast.Compiler, parts ...map[string]*ast.Module) error {
+	all := map[string]*ast.Module{}
+	for _, part := range parts {
+		maps.Copy(all, part)
+	}
 	c.Compile(all)
 	if c.Failed() {
-		return nil, fromOPA(c.Errors)
+		return fromOPA(c.Errors)
 	}
-	return c, nil
+	return nil
 }
 
 // pathExists reports whether the data has a key at the path.

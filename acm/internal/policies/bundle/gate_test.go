@@ -110,7 +110,7 @@ func TestTheGateRefusesWithPlaceAndReason(t *testing.T) {
 		"broken data":          {with("data.json", `{"apps": `), []string{"redis/data.json:1: unexpected end of JSON input"}},
 		"data where a rule is": {with("data.json", `{"apps": {"redis": {"approve": true}}}`), []string{"conflicting rule for data path apps/redis/approve"}},
 		"Rego v0": {with("policy.rego", "package apps.redis\n\ndeny[r] { r := 1 }\n"),
-			[]string{"redis/policy.rego:3: written in Rego v0, which is not supported; rewrite it with: opa fmt --write --v0-v1 redis"}},
+			[]string{"redis/policy.rego:3: `if` keyword is required before rule body"}},
 		"syntax":                      {with("policy.rego", good["policy.rego"]+"\nx := \n"), []string{"redis/policy.rego:"}},
 		"conflict the compiler finds": {policy(noDeny, noDefer, approves, "x := 1", "x contains 2 if true"), []string{"redis/policy.rego:6: conflicting rules"}},
 		"network":                     {policy(noDeny, noDefer, approves, `x := http.send({"url": "http://x", "method": "get"})`), []string{"redis/policy.rego:6: undefined function http.send"}},

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"strings"
 	"sync"
 
 	"github.com/open-policy-agent/opa/v1/ast"
+	"k8s.io/utils/lru"
 
 	"assent.dev/assent/policies"
 )
@@ -19,7 +21,12 @@ const (
 	testingFolder    = "testing/"
 	// libraryRoot is the first segment of all its packages.
 	libraryRoot = "acm"
+	// cachedBundles is the size of the cache of CachingLibrary.
+	cachedBundles = 16
 )
+
+// testPackage matches a file with the tests of the helpers, which no bundle needs.
+var testPackage = regexp.MustCompile(`(?m)^package \S+_test\s`)
 
 // Library is the shared Rego that every bundle is compiled with. It is read once and never changed.
 type Library struct {
@@ -29,13 +36,27 @@ type Library struct {
 	testing      map[string]*ast.Module
 	capabilities *ast.Capabilities
 	schemas      *ast.SchemaSet
+	// cache has the bundles that were compiled last. It is nil except in CachingLibrary.
+	cache *lru.Cache
 }
 
 // BuiltInLibrary returns the library that is embedded in the binary. A process parses it only once.
 var BuiltInLibrary = sync.OnceValues(func() (*Library, error) { return LoadLibrary(policies.Files()) })
 
+// CachingLibrary is BuiltInLibrary, and compiles equal bundles only once. It is for the offline commands, whose Policies extend the same
+// few bundles, and for tests. A running ACM would keep the memory of rules that it has dropped.
+var CachingLibrary = sync.OnceValues(func() (*Library, error) {
+	l, err := BuiltInLibrary()
+	if err != nil {
+		return nil, err
+	}
+	caching := *l
+	caching.cache = lru.New(cachedBundles)
+	return &caching, nil
+})
+
 // LoadLibrary reads the library from files laid out as the policies folder: Rego anywhere, test helpers in
-// testing/*_test.rego, schema/<name>/<version>.json and capabilities/v1.json. Other *_test.rego are left out. A
+// testing/*_test.rego, schema/<name>/<version>.json and capabilities/v1.json. Tests are left out. A
 // library without capabilities is refused, since policies could then reach the network.
 func LoadLibrary(files fs.FS) (*Library, error) {
 	l := &Library{modules: map[string]*ast.Module{}, testing: map[string]*ast.Module{}, schemas: ast.NewSchemaSet()}
@@ -77,7 +98,7 @@ func (l *Library) addFile(name string, raw []byte) (kept bool, err error) {
 	}
 	into := l.modules
 	if strings.HasSuffix(name, testSuffix) {
-		if !strings.HasPrefix(name, testingFolder) {
+		if !strings.HasPrefix(name, testingFolder) || testPackage.Match(raw) {
 			return false, nil
 		}
 		into = l.testing
@@ -108,24 +129,14 @@ func (l *Library) schemaOf(document string) any {
 	return l.schemas.Get(ast.Ref{ast.SchemaRootDocument, ast.StringTerm(document), ast.StringTerm(ContractVersion)})
 }
 
-// oldRego begins the message for a file of the language's version before 1.
-const oldRego = "written in Rego v0"
-
 // parseRego parses one file of Rego v1 with its annotations. The error is a Problems.
 func parseRego(file string, raw []byte) (*ast.Module, error) {
-	if err := RefuseUTF16(file, raw); err != nil {
-		return nil, err
-	}
 	m, err := ast.ParseModuleWithOpts(file, string(raw), ast.ParserOptions{ProcessAnnotation: true, RegoVersion: ast.RegoV1})
-	if err == nil {
-		if m == nil {
-			return nil, problemsIn(file, "empty file; want a package")
-		}
-		return m, nil
+	if err != nil {
+		return nil, fromOPA(err)
 	}
-	ps := fromOPA(err)
-	if old, oldErr := ast.ParseModuleWithOpts(file, string(raw), ast.ParserOptions{RegoVersion: ast.RegoV0}); oldErr == nil && old != nil {
-		return nil, Problems{{File: file, Line: ps[0].Line, Message: oldRego + ", which is not supported; rewrite it with: opa fmt --write --v0-v1 " + file}}
+	if m == nil {
+		return nil, problemsIn(file, "empty file; want a package")
 	}
-	return nil, ps
+	return m, nil
 }

@@ -3,36 +3,53 @@ package bundle
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// WithoutBOM drops the byte order mark that some editors write.
-func WithoutBOM(raw []byte) []byte { return bytes.TrimPrefix(raw, []byte("\ufeff")) }
-
-// RefuseUTF16 returns a Problems for a file in UTF-16, as Windows PowerShell writes it. OPA reads no such JSON or Rego.
-func RefuseUTF16(file string, raw []byte) error {
-	if bytes.HasPrefix(raw, []byte{0xff, 0xfe}) || bytes.HasPrefix(raw, []byte{0xfe, 0xff}) {
-		return problemsIn(file, "saved as UTF-16; save it as UTF-8")
-	}
-	return nil
+// ToUTF8 returns a file's text without a byte order mark, and converted from UTF-16 if the mark says so. Windows' tools write both.
+func ToUTF8(raw []byte) []byte {
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), raw) //nolint:errcheck // the decoder replaces what is invalid
+	return text
 }
 
 // LineOf returns the line of the deepest part of a path that a JSON or YAML text has, or 0.
-func LineOf(raw []byte, path []string) (found int) {
-	eachKey(WithoutBOM(raw), func(at []string, line int) {
-		if isAtOrUnder(path, at) {
-			found = line
+func LineOf(raw []byte, path []string) int {
+	if json.Valid(raw) { // The YAML parser refuses some of JSON's escapes.
+		return lineInJSON(raw, path)
+	}
+	var document yaml.Node
+	if yaml.Unmarshal(raw, &document) != nil || len(document.Content) != 1 {
+		return 0
+	}
+	return lineInYAML(document.Content[0], path)
+}
+
+func lineInJSON(raw []byte, path []string) (line int) {
+	d := jsontext.NewDecoder(bytes.NewReader(raw), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for depth := 0; depth < len(path); {
+		if _, err := d.ReadToken(); err != nil {
+			break
 		}
-	})
-	return found
+		at := slices.Collect(d.StackPointer().Tokens())
+		if len(at) > depth && isAtOrUnder(path, at) {
+			depth = len(at)
+			line = lineAt(raw, d.InputOffset())
+		}
+	}
+	return line
 }
 
 // LineOfField is like LineOf, for parsed YAML and a field such as spec.overrides[0].checks.
-func LineOfField(object *yaml.Node, field string) (found int) {
-	path := splitDotted(field)
+func LineOfField(object *yaml.Node, field string) int { return lineInYAML(object, splitDotted(field)) }
+
+func lineInYAML(object *yaml.Node, path []string) (found int) {
 	eachYAMLKey(object, nil, func(at []string, line int) {
 		if isAtOrUnder(path, at) {
 			found = line
@@ -56,47 +73,6 @@ func Dotted(path []string) (text string) {
 		}
 	}
 	return strings.TrimPrefix(text, ".")
-}
-
-// eachKey visits every key and list entry of a text in order. It visits nothing in a broken text. JSON has a walk of its
-// own, since the YAML parser refuses some of JSON's escapes.
-func eachKey(raw []byte, visit func(path []string, line int)) {
-	var document yaml.Node
-	if json.Valid(raw) {
-		decoder := json.NewDecoder(bytes.NewReader(raw))
-		line := 1
-		counted := 0
-		decoder.UseNumber()
-		eachJSONKey(decoder, nil, func(path []string) {
-			// The decoder may still stand before the comma of a list.
-			here := len(raw) - len(bytes.TrimLeft(raw[decoder.InputOffset():], ", \t\r\n"))
-			line = line + bytes.Count(raw[counted:here], []byte("\n"))
-			counted = here
-			visit(path, line)
-		})
-	} else if yaml.Unmarshal(raw, &document) == nil && len(document.Content) == 1 {
-		eachYAMLKey(document.Content[0], nil, visit)
-	}
-}
-
-// eachJSONKey reads one value from the decoder, and visits every key and list entry in it.
-//
-//nolint:errcheck // The text is valid JSON.
-func eachJSONKey(d *json.Decoder, at []string, visit func(path []string)) {
-	open, _ := d.Token()
-	if _, nested := open.(json.Delim); !nested {
-		return
-	}
-	for i := 0; d.More(); i++ {
-		var key json.Token = strconv.Itoa(i)
-		if open == json.Delim('{') {
-			key, _ = d.Token()
-		}
-		path := append(at, key.(string))
-		visit(path)
-		eachJSONKey(d, path, visit)
-	}
-	d.Token()
 }
 
 func eachYAMLKey(n *yaml.Node, at []string, visit func(path []string, line int)) {

@@ -38,7 +38,6 @@ func lintBundle(b *Bundle, library *Library) (problems, warnings Problems) {
 	l.checkRequiredFacts()
 	l.checkFactsOfChecks()
 	l.checkNegatedFacts()
-	l.checkHoldDepartures()
 	for _, r := range l.rules {
 		l.checkComparedValues(r)
 		l.checkTimeUnits(r)

@@ -80,20 +80,3 @@ func (l *linter) isKnownInRule(r rule, fact ast.Ref) bool {
 	}
 	return false
 }
-
-// checkHoldDepartures warns of a check `guard` that does not set hold_departures. The option is off by default only so that older bundles
-// pass their tests.
-func (l *linter) checkHoldDepartures() {
-	first := ""
-	isSet := false
-	l.eachChecks(func(at string, checks map[string]any) {
-		if guard := checks["guard"]; first == "" && guard != nil && guard != false {
-			first = at
-			_, isSet = objectIn(guard)["hold_departures"]
-		}
-	})
-	if first != "" && !isSet {
-		l.warnings.addOnce(l.dataFile(), `%s.guard: in a wide fault, a pod that is down may still be scaled in, drained or swapped, with the only copy of its data; `+
-			`write "hold_departures": true there, or false if that is meant`, first)
-	}
-}

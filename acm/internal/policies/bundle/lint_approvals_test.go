@@ -38,15 +38,3 @@ func TestAnUnknownFactThatSpeaksForTheStep(t *testing.T) {
 		"required by a check": {files: with("idle if not "+busy, waits+"not idle").With(configured(`{"checks": {"requires": {"raw": ["patroni.paused"]}}}`))},
 	})
 }
-
-func TestAGuardThatLetsPodsDepart(t *testing.T) {
-	with := func(config string) bundletest.Files { return checked().With(configured(config)) }
-	lintCases(t, map[string]lintCase{
-		"on":             {files: with(`{"checks": {"guard": true}}`), warned: "data.json:1: checks.guard: in a wide fault"},
-		"other options":  {files: with(`{"checks": {"guard": {"fraction": 0.5}}}`), warned: `write "hold_departures": true`},
-		"in an override": {files: with(`{"checks": {"leader": true}, "overrides": [{"match": {"type": "swap"}, "checks": {"guard": true}}]}`), warned: "overrides[0].checks.guard: "},
-		"held":           {files: with(`{"checks": {"guard": {"hold_departures": true}}}`)},
-		"meant":          {files: with(`{"checks": {"guard": {"hold_departures": false}}}`)},
-		"off":            {files: with(`{"checks": {"guard": false, "leader": true}}`)},
-	})
-}

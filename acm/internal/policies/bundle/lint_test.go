@@ -14,7 +14,7 @@ import (
 // it is warned of.
 func linted(t *testing.T, files bundletest.Files) (refused, warned []string) {
 	t.Helper()
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "redis", files)

@@ -65,7 +65,7 @@ label(m) := m.version`
 		"object.get's collector":  {`object.get(data.facts.raw, ["ectd", "members"], {}) == {}`, `data.facts.raw has no "ectd"`},
 		"helper rule":             {"mine.dbSize > 1", misspelled},
 		"helper function":         {`of(input.operation.pod).dbSize > 1`, misspelled},
-		"bundle's helper":         {"some m in registrations; m.lerner", `did you mean "learner"?`},
+		"bundle's helper":         {"some m in member_entries; m.lerner", `did you mean "learner"?`},
 		"helper set":              {"some m in large; m.dbSize > 1", misspelled},
 		"argument":                {"is_large(mine)", ""},
 		"comprehension":           {"ms := [m | some m in " + members + "]; ms[0].dbSize > 1", misspelled},

@@ -57,9 +57,6 @@ type Manager struct {
 	// lastError is the error of the last scan, or nil.
 	lastError atomic.Pointer[scanError]
 
-	// polled is why the directory is polled; nil before the first scan.
-	polled atomic.Pointer[string]
-
 	turns turns
 	loads sync.WaitGroup
 

@@ -137,40 +137,32 @@ func TestASwapThatIsToldAsAWriteOnlyTakesEffectThreeTimes(t *testing.T) {
 	}
 }
 
+// A file system may report no events, and a busy node may have no inotify instance left, or no watch.
 func TestWithoutAnyEventTheRescanFindsTheChange(t *testing.T) {
-	dir := t.TempDir()
-	bundletest.Write(t, dir, "redis", answering("redis", "v0"))
-	c := clocktesting.NewFakeClock(time.Unix(1764547200, 0))
-	m, _ := manager(t, dir, c)
-	m.WatchOnly(make(chan fsnotify.Event))
-	run(t, m)
-	step := func(want string) {
-		wait.For(t, want, func() bool {
-			if answer(m, "redis") == want {
-				return true
-			}
-			c.Step(30 * time.Second)
-			return false
-		})
-	}
-	step("own.v0")
-	bundletest.Write(t, dir, "redis", answering("redis", "v1"))
-	step("own.v1")
-}
-
-// A busy node has no inotify instance left, or no watch.
-func TestWhereTheSystemTellsOfNoChangesTheDirectoryIsReadEveryFewSeconds(t *testing.T) {
-	for err, atOnce := range map[error]bool{syscall.EMFILE: true, syscall.ENOSPC: false} {
-		t.Run(err.Error(), func(t *testing.T) {
+	for name, silence := range map[string]func(*bundle.Manager){
+		"no event":    func(m *bundle.Manager) { m.WatchOnly(make(chan fsnotify.Event)) },
+		"no instance": func(m *bundle.Manager) { m.WatchNothing(syscall.EMFILE, true) },
+		"no watch":    func(m *bundle.Manager) { m.WatchNothing(syscall.ENOSPC, false) },
+	} {
+		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			bundletest.Write(t, dir, "redis", answering("redis", "v0"))
-			m, _ := manager(t, dir, unscanned{})
-			m.WatchNothing(err, atOnce)
+			c := clocktesting.NewFakeClock(time.Unix(1764547200, 0))
+			m, _ := manager(t, dir, c)
+			silence(m)
 			run(t, m)
-			comesToAnswer(t, m, "redis", "own.v0")
-			require.Contains(t, m.Polled(), "the directory is read every 2s, since it cannot be watched for changes: "+err.Error())
+			step := func(want string) {
+				wait.For(t, want, func() bool {
+					if answer(m, "redis") == want {
+						return true
+					}
+					c.Step(30 * time.Second)
+					return false
+				})
+			}
+			step("own.v0")
 			bundletest.Write(t, dir, "redis", answering("redis", "v1"))
-			comesToAnswer(t, m, "redis", "own.v1")
+			step("own.v1")
 		})
 	}
 }
@@ -459,7 +451,7 @@ func TestABundleOfAnOlderRegoComesAndGoesWithOneClearError(t *testing.T) {
 	})
 	marked := old.With(bundletest.Files{".manifest": strings.Replace(old[".manifest"], `"rego_version": 1`, `"rego_version": 0`, 1)})
 	for name, files := range map[string]bundletest.Files{
-		"not marked": old, "marked": marked,
+		"marked":         marked,
 		"marked by file": old.With(bundletest.Files{".manifest": strings.Replace(old[".manifest"], `"rego_version": 1`, `"rego_version": 1, "file_rego_versions": {"/more.rego": 0}`, 1)}),
 	} {
 		t.Run(name, func(t *testing.T) {

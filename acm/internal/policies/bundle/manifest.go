@@ -136,10 +136,6 @@ type groupFile struct {
 // ParseManifest reads and checks a .manifest. Keys it does not know are refused with their name, since a misspelled
 // key would silently switch a protection off. file is used in problems only. The error is a Problems.
 func ParseManifest(file string, raw []byte) (Manifest, error) {
-	if err := RefuseUTF16(file, raw); err != nil {
-		return Manifest{}, err
-	}
-	raw = WithoutBOM(raw)
 	var f manifestFile
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()

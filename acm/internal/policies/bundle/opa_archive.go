@@ -42,7 +42,7 @@ type OPAFolder struct {
 	InPackage string `json:",omitempty"`
 }
 
-// ReadArchive returns what a LibraryArchive was made from. For one of an earlier release, or any other text, it returns an empty Archive.
+// ReadArchive returns what a LibraryArchive was made from. For any other text, it returns an empty Archive.
 func ReadArchive(raw []byte) Archive {
 	a := Archive{Folders: map[string]OPAFolder{}}
 	entries := tar.NewReader(bytes.NewReader(unzippedOrNil(raw)))
@@ -107,9 +107,7 @@ func libraryModules(asWritten bool) (map[string][]byte, error) {
 	}
 	modules := maps.Clone(library.modules)
 	maps.Copy(modules, library.testing)
-	maps.DeleteFunc(modules, func(_ string, m *ast.Module) bool {
-		return packagePath(m)[0] != libraryRoot || strings.Contains(m.Package.Path.String(), testFolderSuffix)
-	})
+	maps.DeleteFunc(modules, func(_ string, m *ast.Module) bool { return packagePath(m)[0] != libraryRoot })
 	files := map[string][]byte{}
 	if !asWritten {
 		line, err := onOneLine(DataRef(libraryRoot), modules)

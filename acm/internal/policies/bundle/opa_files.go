@@ -67,9 +67,6 @@ func (l *Library) ruleArities() map[string]int {
 	for _, modules := range []map[string]*ast.Module{l.modules, l.testing} {
 		for _, m := range modules {
 			below := packagePath(m)[1:]
-			if strings.Contains(m.Package.Path.String(), testFolderSuffix) {
-				continue // the library's own tests
-			}
 			for _, rule := range m.Rules {
 				arities[strings.Join(append(below, ruleName(rule)), ".")] = len(rule.Head.Args)
 			}
@@ -98,7 +95,7 @@ func SameMeaning(name string, a, b []byte) bool {
 	switch path.Ext(name) {
 	case ".json":
 		var first, second any
-		err := errors.Join(util.UnmarshalJSON(WithoutBOM(a), &first), util.UnmarshalJSON(WithoutBOM(b), &second))
+		err := errors.Join(util.UnmarshalJSON(ToUTF8(a), &first), util.UnmarshalJSON(ToUTF8(b), &second))
 		return err == nil && sameJSON(first, second)
 	case regoSuffix:
 		first, err1 := parseRego(name, a)
@@ -130,3 +127,11 @@ func (b *Bundle) DataAliases(rel string) []byte {
 func isReservedInRego(name string) bool {
 	return ast.IsKeywordInRegoVersion(name, ast.RegoV1) || name == "data" || name == "input"
 }
+
+// SameText reports whether two texts are equal but for their line ends, which git may convert.
+func SameText(a, b []byte) bool {
+	return bytes.Equal(bytes.ReplaceAll(a, []byte("\r"), nil), bytes.ReplaceAll(b, []byte("\r"), nil))
+}
+
+// sameJSON reports whether two decoded documents are equal. 1.0 equals 1.
+func sameJSON(a, b any) bool { return util.Compare(a, b) == 0 }

@@ -1,7 +1,6 @@
 package bundle
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io/fs"
@@ -31,8 +30,7 @@ var (
 // IsPolicyFolder reports whether the directory has a Policy's PolicyFile and no manifest, and Rego or a LibraryLink.
 func IsPolicyFolder(dir string) bool {
 	text, err := (&Content{}).readRegular(PolicyFile, filepath.Join(dir, PolicyFile))
-	withoutUTF16 := bytes.ReplaceAll(text, []byte{0}, nil)
-	if err != nil || !signOfPolicy.Match(withoutUTF16) || hasManifest(dir) {
+	if err != nil || !signOfPolicy.Match(ToUTF8(text)) || hasManifest(dir) {
 		return false
 	}
 	files, _ := filesBelow(dir) //nolint:errcheck // ReadPolicyRego reports the error
@@ -90,10 +88,10 @@ func (f regoFile) isOwn() bool { return len(f.path) > 1 && f.path[0] == rootPare
 func readRegoFile(dir, rel, shownDir string) (regoFile, error) {
 	f := regoFile{fieldFile: fieldFile{name: rel}, shown: path.Join(shownDir, rel)}
 	raw, err := (&Content{Name: shownDir}).readRegular(rel, filepath.Join(dir, rel))
-	if err := cmp.Or(err, RefuseUTF16(f.shown, raw)); err != nil {
+	if err != nil {
 		return f, err
 	}
-	f.text = strings.ReplaceAll(string(WithoutBOM(raw)), "\r\n", "\n")
+	f.text = strings.ReplaceAll(string(ToUTF8(raw)), "\r\n", "\n")
 	if found := packageName.FindStringSubmatch(f.text); found != nil {
 		f.path = strings.Split(found[1], ".")
 	}

@@ -18,10 +18,8 @@ type Problem struct {
 	// Line counts from 1; 0 when the whole file is meant.
 	Line    int
 	Message string
-	// FailsCheck marks a warning that fails acm test and acm check. A running ACM still takes the bundle, as earlier releases did.
+	// FailsCheck marks a warning that fails acm test and acm check. A running ACM still takes the bundle.
 	FailsCheck bool `json:",omitempty"`
-	// OutdatedTest marks the warning about a test that passed before an upgrade, and fails now.
-	OutdatedTest bool `json:",omitempty"`
 	// InStatus marks a warning that a Policy's status shows too. Nobody may ever apply a stored Policy again.
 	InStatus bool `json:",omitempty"`
 }
@@ -112,6 +110,12 @@ func describeOPAError(e *ast.Error) string {
 		return fmt.Sprintf("%s has no field %s", d.Ref[:d.Pos], Suggest(unquotedTexts(d.Ref)[d.Pos], unquotedTexts(d.OneOf)))
 	}
 	lines := e.Details.Lines()
+	if _, isOfSignature := e.Details.(*ast.ArgErrDetail); !isOfSignature && strings.HasSuffix(e.Message, ": invalid argument(s)") {
+		// The other lines are the errors in the function's body. Their indented details list each key of the argument.
+		inBody := slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "\t") })
+		return fmt.Sprintf("%s: the function never holds for this call (%s); correct the key or the type, or read an optional key with object.get",
+			e.Message, strings.Join(inBody, "; "))
+	}
 	for i := range lines {
 		lines[i] = strings.TrimSpace(lines[i])
 	}

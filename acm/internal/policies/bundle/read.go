@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -44,20 +45,21 @@ type Folder struct {
 // Content is one consistent reading of a bundle.
 type Content struct {
 	Name string
-	// Files by path relative to the folder, "/" between segments, the manifest as ".manifest".
+	// Files by path relative to the folder, "/" between segments, the manifest as ".manifest". All are UTF-8 without a byte order mark.
 	Files map[string][]byte
 	// Digest is the SHA-256 of names and contents, in hex.
 	Digest string
 	// Signatures is the content of .signatures.json, which Digest does not cover; nil when there is none.
 	Signatures []byte
-	// OverShipped is what a Policy with tests has added to a shipped bundle; nil for any other content.
-	OverShipped *Extension `json:",omitempty"`
-	// PassedBefore is true for rules that an ACM has stored as the last good ones. Their failing tests are only warnings.
+	// PassedBefore is true for rules that an ACM has stored as the last good ones. They must go on deciding after an upgrade, which may
+	// bring a stricter type checker or correct a verdict. So their type errors are ignored, and their tests do not run.
 	PassedBefore bool `json:",omitempty"`
 	// Corrections are the warnings about a Policy's thresholds that were converted or replaced before they were written to Files.
 	Corrections Problems `json:",omitempty"`
 	// InheritedOverrides is how many of a Policy's overrides are those of the extended bundle. They come first.
 	InheritedOverrides int `json:",omitempty"`
+	// encoded has the bytes of the files that differ from their text in Files. Signatures are of these bytes.
+	encoded map[string][]byte
 	// uncorrected is set by withoutCorrections.
 	uncorrected bool
 	size        int64
@@ -205,7 +207,7 @@ func Read(f Folder) (*Content, error) {
 		}
 		return nil, fmt.Errorf("reading bundle %s: %w", f.Name, err)
 	}
-	c.Digest = digestOfFiles(c.Files)
+	c.Digest = digestOfFiles(c.asRead())
 	return c, nil
 }
 
@@ -297,8 +299,21 @@ func (c *Content) addFile(rel string, read func() ([]byte, error)) error {
 		c.Signatures = raw
 		return nil
 	}
-	c.Files[rel] = raw
+	c.Files[rel] = ToUTF8(raw)
+	if !bytes.Equal(raw, c.Files[rel]) {
+		if c.encoded == nil {
+			c.encoded = map[string][]byte{}
+		}
+		c.encoded[rel] = raw
+	}
 	return nil
+}
+
+// asRead returns the files in their own encodings.
+func (c *Content) asRead() map[string][]byte {
+	files := maps.Clone(c.Files)
+	maps.Copy(files, c.encoded)
+	return files
 }
 
 // isBundleFile reports whether the file is the manifest, Rego or data.

@@ -7,7 +7,11 @@ import (
 	"strings"
 )
 
-var dataReference = regexp.MustCompile(`(?:^|[^\w.])data\.(\w+(?:\.\w+)*)`)
+var (
+	dataReference = regexp.MustCompile(`(?:^|[^\w.])data\.(\w+(?:\.\w+)*)`)
+	// regoCommentOrString matches what may contain a word without using it as a name.
+	regoCommentOrString = regexp.MustCompile("#.*|\"(?:\\\\.|[^\"\\\\])*\"|`[^`]*`")
+)
 
 // sharedPackages finds the files of the packages that a Policy's Rego refers to, such as data.lib.hours.
 type sharedPackages struct {

@@ -164,13 +164,14 @@ func (k *Key) digestOf(c *Content) string {
 // compareWithSigned returns a Problems with each file that is unsigned, changed or missing. It removes entries from signed.
 func compareWithSigned(c *Content, signed map[string]opa.FileInfo) error {
 	var ps Problems
-	for _, rel := range sortedKeys(c.Files) {
+	files := c.asRead()
+	for _, rel := range sortedKeys(files) {
 		file := path.Join(c.Name, rel)
 		if _, ok := signed[rel]; !ok {
 			ps = append(ps, Problem{File: file, Message: "not covered by the signature; remove it, or sign the bundle again"})
 			continue
 		}
-		if err := opa.VerifyBundleFile(rel, *bytes.NewBuffer(c.Files[rel]), signed); err != nil {
+		if err := opa.VerifyBundleFile(rel, *bytes.NewBuffer(files[rel]), signed); err != nil {
 			ps = append(ps, Problem{File: file, Message: "not as it was signed; put the signed one back, or sign the bundle again"})
 			delete(signed, rel)
 		}

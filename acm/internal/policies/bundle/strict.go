@@ -3,8 +3,10 @@ package bundle
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
+	"encoding/json/jsontext"
+	"errors"
 	"path"
+	"slices"
 
 	"github.com/open-policy-agent/opa/v1/util"
 	"go.yaml.in/yaml/v3"
@@ -13,12 +15,8 @@ import (
 // readData reads a data file and refuses what is ambiguous. OPA reads broken JSON as YAML, and takes the last value of a repeated key, so
 // a check could be off unnoticed. The error is a Problems.
 func readData(file string, raw []byte) (any, error) {
-	raw = WithoutBOM(raw)
 	notJSON := json.Unmarshal(raw, new(any))
 	if notJSON != nil && path.Ext(file) == ".json" {
-		if err := RefuseUTF16(file, raw); err != nil {
-			return nil, err
-		}
 		return nil, Problems{SyntaxProblem(file, raw, notJSON)}
 	}
 	ps := repeatedKeys(file, raw)
@@ -35,24 +33,22 @@ func readData(file string, raw []byte) (any, error) {
 	return doc, nil
 }
 
-// repeatedKeys returns a problem for each key that occurs twice in one object.
-func repeatedKeys(file string, raw []byte) (ps Problems) {
-	// open has the lines of the keys so far, for each object around the current key.
-	var open []map[string]int
-	eachKey(raw, func(at []string, line int) {
-		if len(open) < len(at) {
-			open = append(open, map[string]int{})
+// repeatedKeys returns a problem for a key that occurs twice in one object.
+func repeatedKeys(file string, raw []byte) Problems {
+	const advice = "and only one of them would count; write one with all that both say"
+	if !json.Valid(raw) {
+		if repeated, is := errors.AsType[*yaml.TypeError](yaml.Unmarshal(raw, new(any))); is {
+			return problemsIn(file, "%s, %s", repeated.Errors[0], advice)
 		}
-		open = open[:len(at)]
-		siblings := open[len(at)-1]
-		key := at[len(at)-1]
-		if first, twice := siblings[key]; twice {
-			ps = append(ps, Problem{File: file, Line: line, Message: fmt.Sprintf(
-				"%s: given twice, first in line %d, and only one of them would count; write one with all that both say", Dotted(at), first)})
-		}
-		siblings[key] = line
-	})
-	return ps
+		return nil
+	}
+	_, err := jsontext.NewDecoder(bytes.NewReader(raw), jsontext.AllowInvalidUTF8(true)).ReadValue()
+	repeated, is := errors.AsType[*jsontext.SyntacticError](err)
+	if !is {
+		return nil
+	}
+	key := Dotted(slices.Collect(repeated.JSONPointer.Tokens()))
+	return Problems{{File: file, Line: lineAt(raw, repeated.ByteOffset), Message: key + ": given twice, " + advice}}
 }
 
 // SecondDocument returns the line where a second YAML document begins, or 0. Decoders silently stop before that line.

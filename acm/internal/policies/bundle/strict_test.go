@@ -24,17 +24,17 @@ func TestWhatReadersTakeForDifferentThingsIsRefusedAtItsLine(t *testing.T) {
 	good := bundletest.Bundle("redis")
 	twice := night + "  \"window\": {\"freeze\": []}\n" + end
 	for name, c := range map[string]struct{ file, text, want string }{
-		"a check twice": {"data.json", twice, "/data.json:4: apps.redis.config.checks.window: given twice, first in line 2"},
+		"a check twice": {"data.json", twice, "/data.json:4: apps.redis.config.checks.window: given twice"},
 		"the same, written otherwise": {"data.json", strings.Replace(twice, "window", `windo\u0077`, 1),
-			"/data.json:4: apps.redis.config.checks.window: given twice, first in line 2"},
+			"/data.json:4: apps.redis.config.checks.window: given twice"},
 		"in a list":     {"data.json", `{"apps": {"redis": {"config": {"overrides": [{"a": 1}, {"a": 1, "a": 2}]}}}}`, "/data.json:1: apps.redis.config.overrides[1].a: given twice"},
-		"further down":  {"apps/redis/data.json", "{\"a\": 1,\n\"a\": 1}", "/apps/redis/data.json:2: a: given twice, first in line 1"},
+		"further down":  {"apps/redis/data.json", "{\"a\": 1,\n\"a\": 1}", "/apps/redis/data.json:2: a: given twice"},
 		"a comma more":  {"data.json", night + end, "/data.json:4: invalid character '}' looking for beginning of object key string"},
-		"in YAML":       {"data.yaml", "apps:\n  redis:\n    config:\n    - a: 1\n      a: 2\n", "/data.yaml:5: apps.redis.config[0].a: given twice, first in line 4"},
-		"JSON as YAML":  {"data.yml", twice, "/data.yml:4: apps.redis.config.checks.window: given twice, first in line 2"},
+		"in YAML":       {"data.yaml", "apps:\n  redis:\n    config:\n    - a: 1\n      a: 2\n", `/data.yaml: line 5: mapping key "a" already defined at line 4`},
+		"JSON as YAML":  {"data.yml", twice, "/data.yml:4: apps.redis.config.checks.window: given twice"},
 		"two documents": {"data.yaml", "apps: {}\n---\napps:\n  redis: {}\n", "/data.yaml:3: a second document, which would not be read"},
 		"the manifest": {".manifest", strings.Replace(good[".manifest"], `"contract"`, "\"groups\": {},\n\"groups\": {},\n\"contract\"", 1),
-			"/.manifest:3: metadata.assent.groups: given twice, first in line 2"},
+			"/.manifest:3: metadata.assent.groups: given twice"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			files := good.With(bundletest.Files{c.file: c.text})

@@ -56,7 +56,7 @@ func (c *Content) finishTeamBundle() (*Content, error) {
 			return nil, problemsIn(path.Join(c.Name, rel), "want valid YAML without aliases (*name); write the values out")
 		}
 	}
-	c.Digest = digestOfFiles(c.Files)
+	c.Digest = digestOfFiles(c.asRead())
 	return c, nil
 }
 
@@ -66,10 +66,11 @@ func hasAlias(n *yaml.Node) bool {
 
 // All returns the files with the signatures, in the form that ContentOf takes.
 func (c *Content) All() map[string][]byte {
-	all := maps.Clone(c.Files)
-	if c.Signatures != nil {
-		all[signaturesName] = c.Signatures
+	if c.Signatures == nil {
+		return maps.Clone(c.Files)
 	}
+	all := c.asRead()
+	all[signaturesName] = c.Signatures
 	return all
 }
 

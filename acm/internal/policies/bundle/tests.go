@@ -65,9 +65,9 @@ func (l *Loaded) Results() []TestResult {
 
 // testBundle runs the bundle's tests with a compiler of their own. A failing built-in fails the test, which stock `opa test` cannot do.
 // firings may be nil. The error is a Problems with every test that failed.
-func (g Gate) testBundle(ctx context.Context, c *Content, b *Bundle, firings *Firings) (Report, error) {
+func (g Gate) testBundle(ctx context.Context, b *Bundle, firings *Firings) (Report, error) {
 	compile := b.sharedTesting
-	if !c.OnlyThresholds() {
+	if len(b.tests) > 0 {
 		compile = func() (*ast.Compiler, error) { return g.Library.compileWithTests(b, b.tests) }
 	}
 	compiler, err := compile()
@@ -108,7 +108,10 @@ func (l *Library) compileWithTests(b *Bundle, tests map[string]*ast.Module) (*as
 	if err != nil {
 		return nil, err
 	}
-	return l.compileModules(b.allData, true, l.modules, l.testing, b.modules, tests, blind)
+	c := l.newCompiler(b.allData).
+		WithEnablePrintStatements(true).
+		WithRewriteTestRules(true) // both sides of a test's comparison get a variable, whose value a failure shows
+	return c, compileModules(c, l.modules, l.testing, b.modules, tests, blind)
 }
 
 func runTests(ctx context.Context, b *Bundle, compiler *ast.Compiler, data map[string]any, steps *meter) ([]*tester.Result, error) {

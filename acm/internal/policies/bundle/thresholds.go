@@ -57,7 +57,7 @@ func (b *Bundle) correctThresholds(types map[string]thresholdType, inherited fun
 }
 
 // correctWholeBundle corrects the thresholds of a bundle that has the name of a shipped one. It may be an edited copy.
-// It also corrects a bundle that was built from an exported Policy.
+// It also corrects a stored tarball that was built from a Policy.
 func (c *Content) correctWholeBundle(b *Bundle) Problems {
 	policy := cmp.Or(c.exportedFrom(), b.Manifest.Policy)
 	shipped := func() map[string]any {
@@ -127,7 +127,7 @@ func (c *Content) parsesThreshold(name string) bool {
 	return false
 }
 
-// withoutCorrections returns a copy of the content whose thresholds are read as they are written, as earlier releases read them.
+// withoutCorrections returns a copy of the content whose thresholds are read as they are written.
 func (c *Content) withoutCorrections() *Content {
 	asWritten := *c
 	asWritten.uncorrected = true

@@ -17,7 +17,7 @@ import (
 
 func realGate(t *testing.T) bundle.Gate {
 	t.Helper()
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	return engine.Gate(library, 0)
 }
@@ -167,20 +167,15 @@ func TestCorrectedThreshold(t *testing.T) {
 		require.NoError(t, err)
 		require.JSONEq(t, `{"own": {"max_lag_bytes": "much"}}`, string(edited.Checks))
 	})
-	for name, c := range map[string]struct {
-		expected string
-		outdated int
-	}{"in a Rego test": {`16777216`, 0}, "in a test of an earlier release": {`"16Mi"`, 1}} {
-		t.Run(name, func(t *testing.T) {
-			e := extensionFromYAML(t, quantity)
-			e.Tests = `test_limit if testing.options_for("patroni", {}).own.max_lag_bytes == ` + c.expected
-			content, err := patroni.Extended(e)
-			require.NoError(t, err)
-			_, report, err := realGate(t).Load(t.Context(), content)
-			require.NoError(t, err)
-			require.Equal(t, c.outdated, report.Failed)
-		})
-	}
+	t.Run("in a Rego test", func(t *testing.T) {
+		e := extensionFromYAML(t, quantity)
+		e.Tests = `test_limit if testing.options_for("patroni", {}).own.max_lag_bytes == 16777216`
+		content, err := patroni.Extended(e)
+		require.NoError(t, err)
+		_, report, err := realGate(t).Load(t.Context(), content)
+		require.NoError(t, err)
+		require.Equal(t, 1, report.Passed)
+	})
 	t.Run("the team's fix changes the digest", func(t *testing.T) {
 		fixed := contentOfPolicy(t, patroni, `checks: {own: {max_lag_bytes: 16777216}}`, "")
 		require.NotEqual(t, fixed.Digest, contentOfPolicy(t, patroni, quantity, "").Digest)

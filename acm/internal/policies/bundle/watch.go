@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
-	"k8s.io/utils/ptr"
 )
 
 const (
@@ -22,8 +21,6 @@ const (
 	retryDelay = time.Second
 	// rescan is the interval of the scans for file systems that report no events.
 	rescan = 30 * time.Second
-	// poll is the interval of the scans while the directory cannot be watched.
-	poll = 2 * time.Second
 )
 
 // watcher is the part of fsnotify that is used.
@@ -42,18 +39,14 @@ func newWatcher() (*watcher, error) {
 	return &watcher{events: w.Events, errors: w.Errors, add: w.Add, close: w.Close}, nil
 }
 
-// unavailableWatcher returns a watcher that reports no events, and fails every add with this reason.
-func unavailableWatcher(reason error) *watcher {
-	return &watcher{add: func(string) error { return reason }, close: func() error { return nil }}
-}
-
 // Run loads the bundles and follows the directory. It returns nil when ctx ends. Any event in any directory causes a
-// scan, since systems report the swap of a mounted volume differently. All pods of a node share few inotify instances
-// (fs.inotify.max_user_instances). If none is left, Run polls.
+// scan, since systems report the swap of a mounted volume differently.
 func (m *Manager) Run(ctx context.Context) error {
 	w, err := m.newWatch()
 	if err != nil {
-		w = unavailableWatcher(err)
+		// All pods of a node share few inotify instances (fs.inotify.max_user_instances).
+		m.log.Error(err, "changes of the bundle directory are found only by the periodic scan", "interval", rescan)
+		w = &watcher{add: func(string) error { return nil }, close: func() error { return nil }}
 	}
 	ticker := m.clock.NewTicker(rescan)
 	defer ticker.Stop()
@@ -83,14 +76,12 @@ func (m *Manager) Run(ctx context.Context) error {
 		case <-timer.C():
 			armed = false
 			// Watch first, so that a change during the scan causes an event. A new directory has no watch yet.
-			followed, mustPoll := m.watchDirectories(w)
+			followed := m.watchDirectories(w)
 			err := m.startScan(ctx, retry)
 			switch {
 			case ctx.Err() != nil:
 			case err != nil, !slices.Equal(followed, m.directoriesToWatch()):
 				arm(retryDelay)
-			case mustPoll:
-				arm(poll)
 			}
 			retry = false
 		}
@@ -98,29 +89,19 @@ func (m *Manager) Run(ctx context.Context) error {
 }
 
 // watchDirectories watches and returns every directory in which a change can show. Adding a directory twice is harmless, and the watcher
-// drops deleted ones. mustPoll is true if some directory cannot be watched.
-func (m *Manager) watchDirectories(w *watcher) (dirs []string, mustPoll bool) {
-	polled := ""
-	for _, dir := range m.directoriesToWatch() {
-		dirs = append(dirs, dir)
-		if err := w.add(dir); err != nil && !errors.Is(err, fs.ErrNotExist) && polled == "" {
-			polled = fmt.Sprintf("the directory is read every %s, since it cannot be watched for changes: %v", poll, err)
+// drops deleted ones.
+func (m *Manager) watchDirectories(w *watcher) []string {
+	dirs := m.directoriesToWatch()
+	var failure error
+	for _, dir := range dirs {
+		if err := w.add(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			failure = err
 		}
 	}
-	switch {
-	case m.Polled() == polled:
-	case polled == "":
-		m.log.Info("the bundle directory is watched for changes again", "dir", m.dir)
-	default:
-		m.log.Info(polled, "dir", m.dir)
+	if failure != nil {
+		m.log.Error(failure, "some changes of the bundle directory are found only by the periodic scan", "interval", rescan)
 	}
-	m.polled.Store(&polled)
-	return dirs, polled != ""
-}
-
-// Polled returns why the directory is polled, or "" while watching works.
-func (m *Manager) Polled() string {
-	return ptr.Deref(m.polled.Load(), "")
+	return dirs
 }
 
 // directoriesToWatch returns the bundle directory and all folders of its bundles, also behind the kubelet's links.

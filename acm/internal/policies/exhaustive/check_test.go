@@ -17,7 +17,7 @@ import (
 
 // gateOf has a budget that no busy machine uses up, since a time-out would pass for a hold.
 func gateOf(t *testing.T) bundle.Gate {
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	return engine.Gate(library, time.Minute)
 }

@@ -2,25 +2,26 @@ package exhaustive
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/acm/internal/model/decision"
 	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
 )
 
 // Each rule holds in the namespace "busy" only.
 func TestRuleWithHelpersName(t *testing.T) {
 	const busy = ` if input.application.namespace == "busy"` + "\n"
-	const minority = `minority contains {"code": "team.few", "message": "too few"}` + busy
+	const minority = `lost_majority_reasons contains {"code": "team.few", "message": "too few"}` + busy
 	for name, c := range map[string]struct{ bundle, rego, code string }{
-		"a value":                     {"mongodb", `backup := "a Job"` + busy, "mongodb.backup"},
+		"a value":                     {"mongodb", `running_backup := "a Job"` + busy, "mongodb.backup"},
 		"a set":                       {"mongodb", minority, "team.few"},
-		"today's name":                {"mongodb", `running_backup := "a Job"` + busy, "mongodb.backup"},
-		"two helpers":                 {"mongodb", `backup := "a Job" if false` + "\n" + minority, "team.few"},
-		"a variable of the same name": {"mongodb", `backup := "a Job"` + busy + `warn contains r if { some backup in []; r := backup }`, "mongodb.backup"},
-		"a rule that reads an output": {"mongodb", `backup := "a Job" if { count(deny) == 0; input.application.namespace == "busy" }`, "mongodb.backup"},
+		"two helpers":                 {"mongodb", `running_backup := "a Job" if false` + "\n" + minority, "team.few"},
+		"a variable of the same name": {"mongodb", `running_backup := "a Job"` + busy + `warn contains r if { some running_backup in []; r := running_backup }`, "mongodb.backup"},
+		"a rule that reads an output": {"mongodb", `running_backup := "a Job" if { count(deny) == 0; input.application.namespace == "busy" }`, "mongodb.backup"},
 	} {
 		t.Run(name+" holds", func(t *testing.T) {
 			loaded := compile(t, c.bundle, bundle.Extension{Rego: c.rego})
@@ -32,7 +33,7 @@ func TestRuleWithHelpersName(t *testing.T) {
 		})
 	}
 	t.Run("it holds the bundle's action too", func(t *testing.T) {
-		loaded := compile(t, "mongodb", bundle.Extension{Rego: `backup := "a Job"` + busy})
+		loaded := compile(t, "mongodb", bundle.Extension{Rego: `running_backup := "a Job"` + busy})
 		require.Empty(t, judgeWith(t, loaded, wellLed(3), step{drain, 0}, "busy", byACM).Needs)
 		require.NotEmpty(t, judgeWith(t, loaded, wellLed(3), step{drain, 0}, "free", byACM).Needs)
 	})
@@ -49,9 +50,19 @@ func TestRuleWithHelpersName(t *testing.T) {
 			require.Equal(t, decision.Approve, judgeWith(t, loaded, wellLed(3), step{drain, 1}, "free", byACM).Verdict)
 		})
 	}
+	t.Run("a function of stored rules with a type error holds", func(t *testing.T) {
+		stored := bundletest.RefusedSinceStored["a caller leaves a key out"].Rego
+		rego, _, _ := strings.CutLast(stored, "\n")
+		content := extended(t, "default", bundle.Extension{Rego: "blocked(_)" + busy + rego})
+		content.Files["default/policy.rego"] = []byte("package apps.default\ndeny := set()\ndefer := set()\nblocked(_) if false\napprove if not blocked(1)")
+		content.PassedBefore = true
+		loaded := compileContent(t, content)
+		require.Equal(t, decision.Defer, judgeWith(t, loaded, wellLed(3), step{drain, 1}, "busy", byACM).Verdict)
+		require.Equal(t, decision.Approve, judgeWith(t, loaded, wellLed(3), step{drain, 1}, "free", byACM).Verdict)
+	})
 	for name, rego := range map[string]string{
-		"the team's own rule reads it": `backup := "a Job"` + "\n" + `warn contains {"code": "team.note", "message": backup} if true`,
-		"it has another form":          "minority := 5",
+		"the team's own rule reads it": `running_backup := "a Job"` + "\n" + `warn contains {"code": "team.note", "message": running_backup} if true`,
+		"it has another form":          "lost_majority_reasons := 5",
 	} {
 		t.Run("it holds nothing if "+name, func(t *testing.T) {
 			loaded := compile(t, "mongodb", bundle.Extension{Rego: rego})

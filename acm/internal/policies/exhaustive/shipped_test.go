@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -36,32 +35,6 @@ func TestNoShippedBundleBreaksARule(t *testing.T) {
 			t.Run("outages", func(t *testing.T) { requireOutagesCured(t, loaded) })
 		})
 	}
-}
-
-// checkReleased checks a bundle of the last released commit, with that commit's library.
-func checkReleased(t *testing.T, name string) Report {
-	files, err := bundle.ReleasedFiles("a7a09de6")
-	require.NoError(t, err)
-	library, err := bundle.ReleasedLibrary(files)
-	require.NoError(t, err)
-	bundles, err := fs.Sub(files, "bundles")
-	require.NoError(t, err)
-	content, err := bundle.Shipped(bundles, name)
-	require.NoError(t, err)
-	loaded, _, err := engine.Gate(library, time.Minute).Load(t.Context(), content)
-	require.NoError(t, err)
-	r := check(t, loaded)
-	for _, f := range r.Findings {
-		t.Logf("in %d of %d states %s", f.Count, r.States, f.Text)
-	}
-	return r
-}
-
-// To its collectors, a Ready pod that refused connections was sick. So with a wrong port, it approved each restart as a repair.
-func TestTheLastReleaseRestartsReadyPodsBlindly(t *testing.T) {
-	r := checkReleased(t, "prometheus")
-	require.Contains(t, rulesOf(r), DistrustsSelf)
-	require.Contains(t, rulesOf(r), KeepsData)
 }
 
 func TestASystemsPastedTestsFail(t *testing.T) {

@@ -40,7 +40,7 @@ func bundleCollecting(names ...string) *bundle.Loaded {
 }
 
 func TestRunShipped(t *testing.T) {
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	dir := t.TempDir()
 	bundletest.Write(t, dir, "pg", bundletest.Files{

@@ -114,14 +114,14 @@ func withToken[T any](ctx context.Context, token chan struct{}, work func() (T, 
 	return work()
 }
 
-// loadContent takes a content through the gate, unless last or n.latest has the same digest. It first waits until the namespace has CPU
+// loadContent takes a content through the gate, unless last or n.latest can be reused. It first waits until the namespace has CPU
 // time left. last may be nil.
 func (n *namespace) loadContent(ctx context.Context, c *bundle.Content, last *bundle.Loaded) (*bundle.Loaded, error) {
-	if last != nil && last.Content.Digest == c.Digest {
+	if canReuse(last, c) {
 		return withSignatures(last, c.Signatures), nil
 	}
 	return withToken(ctx, n.compiling, func() (loaded *bundle.Loaded, err error) {
-		if n.latest != nil && n.latest.Content.Digest == c.Digest {
+		if canReuse(n.latest, c) {
 			return withSignatures(n.latest, c.Signatures), nil
 		}
 		o := n.registry.o
@@ -143,6 +143,15 @@ func (n *namespace) loadContent(ctx context.Context, c *bundle.Content, last *bu
 		}
 		return loaded, cmp.Or(ctx.Err(), err)
 	})
+}
+
+// canReuse reports whether loaded, which may be nil, has passed all checks that the content needs. Restored rules have skipped some, so
+// a Policy with the same rules takes them again, and its status shows what to correct.
+func canReuse(loaded *bundle.Loaded, c *bundle.Content) bool {
+	if loaded == nil || loaded.Content.Digest != c.Digest {
+		return false
+	}
+	return c.PassedBefore || !loaded.Content.PassedBefore
 }
 
 // withSignatures returns the bundle with these signatures, and does not change loaded. The digest does not cover signatures, and the same

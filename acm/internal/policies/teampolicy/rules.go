@@ -69,14 +69,14 @@ func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, si
 	return e, settings + len(e.Recordings) + len(e.Rego) + len(e.Tests), nil
 }
 
-// statusWarnings returns a text with the tests that passed before an upgrade and fail now, and the warnings about types; or "".
+// statusWarnings returns a text with the warnings about the types of thresholds and raw facts, or "".
 func (r *rules) statusWarnings() string {
-	onlyOnApply := func(p bundle.Problem) bool { return !p.OutdatedTest && !p.InStatus }
+	onlyOnApply := func(p bundle.Problem) bool { return !p.InStatus }
 	return bundle.Problems(slices.DeleteFunc(slices.Clone(r.warnings), onlyOnApply)).Error()
 }
 
 // loadRules loads a Policy's rules, and reuses what is unchanged in last, which may be nil. content is the team's whole bundle, or nil
-// for a Policy that extends a bundle of the cluster. With passedBefore, a failing test is only a warning.
+// for a Policy that extends a bundle of the cluster. passedBefore is true for the stored last good rules.
 func (n *namespace) loadRules(ctx context.Context, name string, spec v1alpha1.PolicyRules, content *bundle.Content, last *rules, passedBefore bool) (_ *rules, err error) {
 	extension, size, err := ExtensionOf(name, spec)
 	if err != nil {

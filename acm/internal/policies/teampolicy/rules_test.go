@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/acm/internal/model/contract"
 	"assent.dev/assent/acm/internal/policies/bundle"
 	"assent.dev/assent/acm/internal/policies/bundle/bundletest"
+	"assent.dev/assent/acm/internal/policies/sandboxed"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/harness/wait"
 )
@@ -216,27 +217,28 @@ func TestAtLimit(t *testing.T) {
 	})
 }
 
-// Released libraries approve this update, although no member is healthy.
-const approvesSick = `test_a_sick_member_is_updated if {
-	w := testing.world({"policy": "default", "pods": {"db-0": {"ready": false}, "db-1": {}}, "members": {"db-0": {"healthy": false}, "db-1": {"healthy": false}},
-		"operation": {"type": "deployment", "pod": "db-1"}, "options": {"operations": testing.every_type, "guard": {"min_pods": 3}}})
-	policy.approve with input as w.input with data.facts as w.facts
-}`
+// The ACM restarts after an upgrade, and finds a Policy and its ControllerRevision that the ACM before it has accepted.
+func TestAPolicyKeepsDecidingAfterAnUpgrade(t *testing.T) {
+	for name, c := range bundletest.RefusedSinceStored {
+		t.Run(name, func(t *testing.T) {
+			u := newTenant(t, "")
+			spec := fmt.Sprintf(`"extends": "default", "rego": %q, "tests": %q`, c.Rego, c.Tests)
+			refused := u.policy("%s", spec)
+			require.Empty(t, refused.GetRevision(), "a new Policy is refused")
+			require.Regexp(t, c.Refusal, refused.GetProblem())
 
-func TestAPolicyKeepsDecidingWhenAnUpgradeFailsItsTest(t *testing.T) {
-	u := newTenant(t, "")
-	u.stop()
-	o := cluster.Options
-	o.Gate.Untested = false
-	u.start(o)
-	r := u.policy("extends: default, rego: %q, tests: %q", closing, approvesSick)
-	require.Empty(t, r.GetProblem())
-	require.Contains(t, r.GetOutdatedTests(), "test_a_sick_member_is_updated")
-	require.Equal(t, "defer orders.closing: n1", u.decide("orders"))
+			u.store([]byte(`{"rules": {`+spec+`}}`), refused.GetUid())
+			u.stop()
+			u.start(u.o)
+			u.decides("p.other")
+			require.Equal(t, "defer p.other: m", u.decide("orders"))
+			require.IsType(t, &sandboxed.Policy{}, u.stateOf(u.ns, "orders").good.loaded.Policy)
+			u.hasProblem(refused.GetProblem())
+			problems, _ := u.check("%s", spec)
+			require.Regexp(t, c.Refusal, problems, "the restored rules excuse no Policy")
 
-	problems, warnings := u.check("extends: default, tests: %q", approvesSick)
-	require.Empty(t, problems)
-	require.Contains(t, warnings, "a default has changed")
-	problems, _ = u.check("extends: default, tests: 'test_wrong if policy.config.checks.budget == 1'")
-	require.Contains(t, problems, "test_wrong", "a test that never passed still refuses the Policy")
+			require.Empty(t, u.policy("extends: default, rego: %q", closing).GetProblem())
+			require.Equal(t, "defer orders.closing: n1", u.decide("orders"))
+		})
+	}
 }

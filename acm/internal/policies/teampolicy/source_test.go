@@ -122,8 +122,12 @@ func TestSource(t *testing.T) {
 // storeLastGood does the operator's part.
 func (u *tenant) storeLastGood() {
 	r := u.report(nil)
+	u.store(r.GetLastGood(), r.GetUid())
+}
+
+func (u *tenant) store(lastGood []byte, uid string) {
 	u.apply(`{apiVersion: apps/v1, kind: ControllerRevision, revision: 1, data: %s, metadata: {name: good,
-		ownerReferences: [{apiVersion: assent.dev/v1alpha1, kind: Policy, name: orders, uid: %q, controller: true}]}}`, r.GetLastGood(), r.GetUid())
+		ownerReferences: [{apiVersion: assent.dev/v1alpha1, kind: Policy, name: orders, uid: %q, controller: true}]}}`, lastGood, uid)
 	patch := client.RawPatch(types.MergePatchType, []byte(`{"status": {"lastGood": "good"}}`))
 	require.NoError(u, cluster.admin.Status().Patch(u.Context(), u.Object(u.ns, "orders").DeepCopy(), patch))
 }

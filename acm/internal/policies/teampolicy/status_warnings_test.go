@@ -11,7 +11,7 @@ import (
 )
 
 func TestStatusWarnings(t *testing.T) {
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	gate := engine.Gate(library, 0)
 	gate.Untested = true

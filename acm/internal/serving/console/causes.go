@@ -50,14 +50,11 @@ func sinceOf(cause *v1alpha1.RootCause) time.Time {
 	return ptr.Deref(cause.Since, metav1.Time{}).Time
 }
 
-// addCauses adds the causes from the statuses of the application's sets. A stalled set without a cause is added as a problem.
+// addCauses adds the causes from the statuses of the application's sets.
 func (s *summary) addCauses(sets []*set) {
 	s.Causes = causesOf(sets)
 	if len(sets) > 0 && !slices.ContainsFunc(sets, func(one *set) bool { return one.mode == guarding.Enforced }) {
 		s.Unheld = sets[0].mode
-	}
-	if len(s.Causes) == 0 && slices.ContainsFunc(sets, func(one *set) bool { return one.stalled }) {
-		s.Problems = append(s.Problems, "A set is stalled, but its status has no cause. The operator or the CRDs may be older than the ACM. Run kubectl assent why.")
 	}
 }
 

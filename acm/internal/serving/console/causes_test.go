@@ -127,14 +127,6 @@ func TestCauses(t *testing.T) {
 		granted.Store(true)
 		wait.For(t, "the cause", func() bool { return len(head(s).Causes) == 1 })
 	})
-	t.Run("older_operator", func(t *testing.T) {
-		s, old := serve(t, servertest.Options{}), setWith("ledger", nil)
-		old.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionStalled, Status: metav1.ConditionTrue}}
-		s.watchSets(apiWith(t, old))
-		s.stuck()
-		require.Empty(t, head(s).Causes)
-		require.Contains(t, head(s).Problems[0], "may be older")
-	})
 }
 
 func TestApplications(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -32,7 +31,6 @@ type set struct {
 	metav1.ObjectMeta
 	application, policy string
 	cause               *v1alpha1.RootCause
-	stalled             bool
 	mode                guarding.Mode
 }
 
@@ -92,11 +90,7 @@ func trimSet(o any) (any, error) {
 	state := guarding.Of(&v1alpha1.LiStatefulSet{Spec: v1alpha1.LiStatefulSetSpec{Guards: read.Spec.Guards}}, guarding.Circumstances{})
 	trimmed := &set{
 		ObjectMeta:  metav1.ObjectMeta{Namespace: u.GetNamespace(), Name: u.GetName(), ResourceVersion: u.GetResourceVersion()},
-		application: cmp.Or(read.Spec.Application, u.GetName()), policy: read.Spec.Policy, mode: state.Mode,
-	}
-	if !state.Unheld { // an earlier operator writes a cause also where nothing waits for Assent
-		trimmed.cause = read.Status.Cause
-		trimmed.stalled = meta.IsStatusConditionTrue(read.Status.Conditions, v1alpha1.ConditionStalled)
+		application: cmp.Or(read.Spec.Application, u.GetName()), policy: read.Spec.Policy, mode: state.Mode, cause: read.Status.Cause,
 	}
 	return trimmed, nil
 }

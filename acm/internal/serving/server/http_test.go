@@ -31,9 +31,6 @@ func TestMetricsCountVerdictsAndShowStatus(t *testing.T) {
 		`assent_acm_reasons_total{code="policy.no_approval",policy="test"} 1`,
 		`assent_acm_evaluation_seconds_count{policy="test"} 1`,
 		`assent_acm_request_seconds_count{code="OK",method="Evaluate"} 2`,
-		`assent_acm_lease_held{application="etcd",cluster="",namespace="default"} 1`,
-		`assent_acm_lease_epoch{application="etcd",cluster="",namespace="default"} 0`,
-		`assent_acm_lease_failing{application="etcd",cluster="",namespace="default"} 0`,
 		`assent_acm_facts_age_seconds{application="etcd",cluster="",collector="etcd",namespace="default"} 4`,
 		`assent_acm_collector_ok{application="etcd",cluster="",collector="etcd",namespace="default"} 1`,
 	} {

@@ -44,7 +44,7 @@ func (s *Server) ListApplications(ctx context.Context, r *acmv1.ListApplications
 func (s *Server) statusOf(ref decision.ApplicationRef, lastRequest time.Time) *acmv1.ApplicationStatus {
 	revision, problem := s.bundleStatus(ref)
 	return &acmv1.ApplicationStatus{
-		Application: applicationToProto(ref), Deciding: true, BundleRevision: revision, BundleError: toValidUTF8(problem), LastEvaluate: timestampOrNil(lastRequest),
+		Application: applicationToProto(ref), BundleRevision: revision, BundleError: toValidUTF8(problem), LastEvaluate: timestampOrNil(lastRequest),
 	}
 }
 

@@ -57,7 +57,6 @@ func TestInspectShowsApplicationsFactsAndReservations(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, list.GetApplications(), 1)
 	s := list.GetApplications()[0]
-	require.True(t, s.GetDeciding())
 	require.Equal(t, "test-1", s.GetBundleRevision())
 	require.Equal(t, "test/policy.rego:3: oops", s.GetBundleError())
 	require.Equal(t, start, s.GetLastEvaluate().AsTime().Local())

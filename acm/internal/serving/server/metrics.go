@@ -19,12 +19,9 @@ type metrics struct {
 }
 
 var (
-	leaseDesc        = prometheus.NewDesc("assent_acm_lease_held", "Always 1: every replica decides. Kept for existing alerts.", []string{"cluster", "namespace", "application"}, nil)
-	leaseFailingDesc = prometheus.NewDesc("assent_acm_lease_failing", "Always 0: the ACM keeps no Leases. Kept for existing alerts.", []string{"cluster", "namespace", "application"}, nil)
-	epochDesc        = prometheus.NewDesc("assent_acm_lease_epoch", "Always 0: the ACM keeps no Leases. Kept for existing alerts.", []string{"cluster", "namespace", "application"}, nil)
-	askedDesc        = prometheus.NewDesc("assent_acm_last_evaluate_age_seconds", "Seconds since the operator last asked. Previews do not count.", []string{"cluster", "namespace", "application"}, nil)
-	factsDesc        = prometheus.NewDesc("assent_acm_facts_age_seconds", "Seconds since the collection of the newest facts began.", []string{"cluster", "namespace", "application", "collector"}, nil)
-	okDesc           = prometheus.NewDesc("assent_acm_collector_ok", "1 when the collector's last attempt succeeded.", []string{"cluster", "namespace", "application", "collector"}, nil)
+	askedDesc = prometheus.NewDesc("assent_acm_last_evaluate_age_seconds", "Seconds since the operator last asked. Previews do not count.", []string{"cluster", "namespace", "application"}, nil)
+	factsDesc = prometheus.NewDesc("assent_acm_facts_age_seconds", "Seconds since the collection of the newest facts began.", []string{"cluster", "namespace", "application", "collector"}, nil)
+	okDesc    = prometheus.NewDesc("assent_acm_collector_ok", "1 when the collector's last attempt succeeded.", []string{"cluster", "namespace", "application", "collector"}, nil)
 )
 
 func newMetrics(s *Server) *metrics {
@@ -70,7 +67,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, c := range []prometheus.Collector{m.decisions, m.reasons, m.disabled, m.evaluations, m.requests} {
 		c.Describe(ch)
 	}
-	for _, d := range []*prometheus.Desc{leaseDesc, leaseFailingDesc, epochDesc, askedDesc, factsDesc, okDesc} {
+	for _, d := range []*prometheus.Desc{askedDesc, factsDesc, okDesc} {
 		ch <- d
 	}
 }
@@ -85,10 +82,6 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		gauge := func(d *prometheus.Desc, v float64, more ...string) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, append([]string{k.cluster, k.namespace, k.name}, more...)...)
 		}
-		// Alerts that were written for an ACM with Leases still read these three.
-		gauge(leaseDesc, 1)
-		gauge(leaseFailingDesc, 0)
-		gauge(epochDesc, 0)
 		_, lastRequest := a.refAndLastRequest()
 		if !lastRequest.IsZero() {
 			gauge(askedDesc, now.Sub(lastRequest).Seconds())

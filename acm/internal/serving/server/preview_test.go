@@ -93,7 +93,7 @@ func TestMetricsTellApplicationsOfOneNameApart(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{"lease_held", "lease_failing", "lease_epoch", "last_evaluate_age_seconds", "collector_ok", "facts_age_seconds"} {
+	for _, name := range []string{"last_evaluate_age_seconds", "collector_ok", "facts_age_seconds"} {
 		require.Equal(t, []string{"one/default/etcd", "two/default/etcd"}, series["assent_acm_"+name], name)
 	}
 }

@@ -46,7 +46,7 @@ func (s *Server) locateApplications(ctx context.Context, wanted applicationKey) 
 			}
 		}
 	}
-	// Peers answer by this replica's rights, which may be wider than the caller's. Those of an earlier release list all that they know.
+	// Peers answer by this replica's rights, which may be wider than the caller's.
 	names := clientNames(ctx)
 	maps.DeleteFunc(found, func(k applicationKey, _ location) bool {
 		return !wanted.covers(k) || s.checkAccess(names, k.cluster, k.namespace, false) != nil

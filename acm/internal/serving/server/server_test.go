@@ -52,7 +52,6 @@ func TestAnApprovalCarriesEverythingTheOperatorNeeds(t *testing.T) {
 	r := w.evaluate(request(2))
 	require.Equal(t, "s-1", r.GetSessionId())
 	require.Equal(t, uint64(2), r.GetRequestNumber())
-	require.Zero(t, r.GetEpoch())
 	require.Len(t, r.GetDecisions(), 1)
 	d := r.GetDecisions()[0]
 	require.Equal(t, acmv1.Verdict_VERDICT_APPROVE, d.GetVerdict())

@@ -61,7 +61,7 @@ func loadContent(t *testing.T, content *bundle.Content, cpuLimit time.Duration) 
 
 func loadBundle(t *testing.T, content *bundle.Content, cpuLimit time.Duration) *bundle.Loaded {
 	t.Helper()
-	library, err := bundle.BuiltInLibrary()
+	library, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	loaded, _, err := engine.Gate(library, cpuLimit).Load(t.Context(), content)
 	require.NoError(t, err)

@@ -1,4 +1,6 @@
 // Package tracingtest has an OTLP receiver for tests.
+//
+// It serves this project's tests, and is no public API.
 package tracingtest
 
 import (

@@ -2,7 +2,6 @@
 import { html, useState } from "./lib/preact.js";
 import { Age } from "./parts.js";
 
-// An earlier operator does not say whether waiting helps.
 const outlooks = { Helps: "Waiting helps: ", MayHelp: "Waiting may help: ", SeldomHelps: "Waiting seldom helps: ", DoesNotHelp: "Waiting does not help: " };
 
 function WayOut({ way }) {

@@ -110,7 +110,7 @@ func (fakeFacts) KeepFresh(time.Time) {}
 // Start runs an ACM until the test ends.
 func Start(t testing.TB, o Options) *ACM {
 	t.Helper()
-	l, err := bundle.BuiltInLibrary()
+	l, err := bundle.CachingLibrary()
 	require.NoError(t, err)
 	a := &ACM{t: t, Gate: bundle.Gate{Library: l, Build: func(ctx context.Context, b *bundle.Bundle) (contract.Policy, error) {
 		return engine.New(ctx, b, evaluationCPULimit)

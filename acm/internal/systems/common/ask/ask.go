@@ -84,9 +84,6 @@ func Pods[T any](ctx context.Context, s *facts.Snapshot, query func(ctx context.
 			if p.Unasked == "" {
 				value, err := query(ctx, p)
 				a = answerOf(p, value, err, timeoutText)
-				if IsAsReleased(ctx) && IsConnectionRefused(err) {
-					a = Answer[T]{Refused: NotListening}
-				}
 			}
 			mu.Lock()
 			defer mu.Unlock()

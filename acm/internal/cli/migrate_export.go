@@ -3,13 +3,16 @@ package cli
 import (
 	"cmp"
 	"context"
+	_ "embed" // for the digests
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -17,11 +20,21 @@ import (
 	"assent.dev/assent/acm/internal/policies/teampolicy"
 )
 
+// This file is a migration. Before 0.1.0, acm export wrote a Policy as a whole bundle, in one of two formats, and teams have stored such
+// folders. Every command reads them, and acm test --update converts them. testdata/stored has a sample of each format.
+
+// exportedDigests has the digest of each shipped bundle that those folders may contain.
+//
+//go:embed migrate_export_digests.txt
+var exportedDigests string
+
 const (
+	// plainLibrary is where the first format has its copy of the library, below .assent. It would conflict with the archive.
+	plainLibrary = "library"
 	// originFile has the exportOrigin of an export. OPA would load a .json file as data, and those of two folders would conflict.
 	originFile = bundle.ExportFolder + "/policy.origin"
-	// releasedOriginFile takes its place in a folder that has a plain copy of the library, as earlier releases wrote it.
-	releasedOriginFile = bundle.ExportFolder + "/policy.json"
+	// firstOriginFile takes its place in the first format, which has a plain copy of the library.
+	firstOriginFile = bundle.ExportFolder + "/policy.json"
 )
 
 // exportOrigin is what acm policy needs to turn an export back into its Policy.
@@ -44,14 +57,10 @@ type export struct {
 }
 
 func isExport(dir string) bool {
-	return fileExists(filepath.Join(dir, originFile)) || isReleasedExport(dir)
+	return fileExists(filepath.Join(dir, originFile)) || hasFirstFormat(dir)
 }
 
-func isReleasedExport(dir string) bool { return fileExists(filepath.Join(dir, releasedOriginFile)) }
-
-func folderAt(dir string) bundle.Folder {
-	return bundle.Folder{Name: filepath.Base(realPath(dir)), Path: dir}
-}
+func hasFirstFormat(dir string) bool { return fileExists(filepath.Join(dir, firstOriginFile)) }
 
 // importPolicy reads an export. It returns nil for any other folder, and for a tarball.
 func importPolicy(ctx context.Context, f bundle.Folder) (*export, error) {
@@ -90,7 +99,7 @@ func importExport(ctx context.Context, f bundle.Folder, skipFurtherRego bool) (*
 func readOrigin(dir string) (policyDocument, *bundle.Content, error) {
 	file := filepath.Join(dir, originFile)
 	if !fileExists(file) {
-		file = filepath.Join(dir, releasedOriginFile)
+		file = filepath.Join(dir, firstOriginFile)
 	}
 	raw, err := os.ReadFile(file)
 	if err != nil {
@@ -152,4 +161,97 @@ func (e *export) importWholeBundle(ctx context.Context) error {
 	e.policy.Spec.Bundle.Files = textsOf(e.folder.All())
 	e.base = e.folder
 	return nil
+}
+
+// validateExport validates a folder that an earlier release exported, as its Policy.
+func (v *validator) validateExport(ctx context.Context, out io.Writer, f bundle.Folder) (_ []bundle.TestResult, passed bool) {
+	e, err := importPolicy(ctx, f)
+	if err != nil && !hasFirstFormat(f.Path) {
+		return nil, printRefusal(out, f.Name, err)
+	}
+	fmt.Fprintf(out, "warning: %s: an earlier release exported it, so opa test may disagree with the ACM; convert it with: acm test --update %s\n",
+		f.Name, shellPath(f.Path))
+	if err != nil { // earlier releases tested each export as a bundle, so a team may have added files
+		fmt.Fprintf(out, "warning: %s is tested as a bundle: %v\n", f.Name, err)
+	}
+	if err != nil || e.isWholeBundle {
+		return v.validateBundle(ctx, out, f)
+	}
+	locate := func(found bundle.Problems) bundle.Problems { return e.folder.InExport(e.extension, found) }
+	return v.validateOnBundle(ctx, out, f.Name, e.base, e.policy, locate)
+}
+
+// convertExport turns a folder that an earlier release exported into a Policy's folder. The team's Rego files stay as they are.
+func convertExport(ctx context.Context, out io.Writer, f bundle.Folder) error {
+	if fileExists(filepath.Join(f.Path, bundle.PolicyFile)) {
+		return fmt.Errorf("the folder cannot be converted, because it has a %s already; move that file away", bundle.PolicyFile)
+	}
+	e, err := importExport(ctx, f, true)
+	if err != nil {
+		return err
+	}
+	p := e.policy
+	switch {
+	case e.isWholeBundle:
+		p, err = p.withBundleFiles(nil)
+	case strings.Contains(exportedDigests, e.base.Digest):
+		// The Policy extends a shipped bundle. A copy would keep its tests on rules that no cluster runs anymore.
+	default:
+		err = repositoryOf(f.Path).keepBase(p.Policy, e.base)
+	}
+	if err != nil {
+		return err
+	}
+	text, err := p.asPolicyFile()
+	if err != nil {
+		return err
+	}
+	// Nothing is deleted before this file is written, so an error loses nothing.
+	if err := writeFile(f.Path, bundle.PolicyFile, text); err != nil {
+		return err
+	}
+	if err := e.removeGenerated(f.Path); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "%s: converted; its Policy is now in %s. To test several such folders with opa, name their parent\n", f.Name, bundle.PolicyFile)
+	return nil
+}
+
+// removeGenerated deletes the files whose content is now in policy.yaml or comes from the bundle, and the folders that are empty then.
+func (e *export) removeGenerated(dir string) error {
+	obsolete := []string{originFile, firstOriginFile}
+	if !e.isWholeBundle {
+		obsolete = append(obsolete, filepath.Join(bundle.ExportFolder, plainLibrary))
+		for _, root := range linkedRoots(dir) {
+			obsolete = append(obsolete, filepath.Join(bundle.ExportFolder, root))
+		}
+		if !fileExists(filepath.Join(dir, bundle.LibraryArchive)) { // Otherwise the folder is the repository's top.
+			obsolete = append(obsolete, bundle.ExportFolder)
+		}
+		for rel := range e.folder.Files {
+			if !bundle.IsTeamsRego(rel) {
+				obsolete = append(obsolete, rel)
+			}
+		}
+	}
+	var failed error
+	for _, rel := range obsolete {
+		failed = errors.Join(failed, os.RemoveAll(filepath.Join(dir, rel)))
+		for parent := filepath.Dir(rel); parent != "." && os.Remove(filepath.Join(dir, parent)) == nil; {
+			parent = filepath.Dir(parent)
+		}
+	}
+	return failed
+}
+
+// buildExport returns the Policy of an export, with the folder's edits.
+func buildExport(ctx context.Context, f bundle.Folder) (built, error) {
+	e, err := importPolicy(ctx, f)
+	if err == nil && e.isWholeBundle {
+		err = e.importWholeBundle(ctx)
+	}
+	if err != nil {
+		return built{}, err
+	}
+	return built{policy: e.policy, base: e.base, locate: asFound}, nil
 }

@@ -4,18 +4,18 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/open-policy-agent/opa/v1/util"
 )
 
-// writtenHeader matches what withHeader writes, also after opa fmt and with Windows line ends.
-var writtenHeader = regexp.MustCompile(`^package [a-z0-9_.]+\s*\n(\s*import data\.(acm|acm\.testing|apps\.\w+ as policy|apps\.\w+_test\.collected)\s*\n)*`)
+// This file is a migration. Before 0.1.0, acm export wrote a Policy as a whole bundle, and teams have stored such folders.
+// To find a team's edits, the folder is computed again as it was exported, and compared with what it is now.
 
 // Imported is the inverse of Exported: it returns the extension that produces the edited folder. Fields that were not edited keep their
 // text from was.
@@ -44,12 +44,12 @@ func (c *Content) Imported(ctx context.Context, was Extension, folder *Content) 
 		}
 	}
 	for rel, field := range map[string]*string{ownRules: &e.Rego, ownTests: &e.Tests} {
-		if raw := WithoutBOM(folder.Files[rel]); !SameText(written[rel], raw) {
+		if raw := folder.Files[rel]; !SameText(written[rel], raw) {
 			*field = writtenHeader.ReplaceAllString(strings.ReplaceAll(string(raw), "\r\n", "\n"), "")
 		}
 	}
 	if !SameText(written[recordings], folder.Files[recordings]) {
-		e.Recordings = WithoutBOM(folder.Files[recordings])
+		e.Recordings = folder.Files[recordings]
 	}
 	if err := e.importSettings(c, base, folder); err != nil {
 		return was, err
@@ -77,21 +77,16 @@ func (c *Content) beforeAndAfterEdits(ctx context.Context, was Extension, folder
 	return written, &Content{Name: folder.Name, Files: edited}, err
 }
 
-// isPlainCopy reports whether a file of an export is this bundle's Rego in its original package, as earlier releases exported it.
+// isPlainCopy reports whether a file of an export is this bundle's Rego in its original package, as the first format has it.
 func (c *Content) isPlainCopy(rel string, text []byte) bool {
 	original, isExtended := strings.CutPrefix(rel, extendedFolder+"/")
 	return isExtended && Editable(original) && SameText(c.Files[original], text)
 }
 
-// SameText reports whether two texts are equal but for their line ends, which git may convert.
-func SameText(a, b []byte) bool {
-	return bytes.Equal(bytes.ReplaceAll(a, []byte("\r"), nil), bytes.ReplaceAll(b, []byte("\r"), nil))
-}
-
 // assentSection returns metadata.assent of the manifest. The manifest must have been parsed successfully before.
 func (c *Content) assentSection() map[string]any {
 	var manifest any
-	_ = util.UnmarshalJSON(WithoutBOM(c.Files[manifestName]), &manifest) //nolint:errcheck // see above
+	_ = util.UnmarshalJSON(c.Files[manifestName], &manifest) //nolint:errcheck // see above
 	return objectIn(manifest, "metadata", "assent")
 }
 
@@ -161,9 +156,6 @@ func overlayBetween(base, was, now map[string]any) map[string]any {
 	return over
 }
 
-// sameJSON reports whether two decoded documents are equal. 1.0 equals 1.
-func sameJSON(a, b any) bool { return util.Compare(a, b) == 0 }
-
 // checkReproducesFolder returns an error unless the extension produces the folder's settings. No merge can, for example, remove a setting
 // of the extended bundle.
 func (c *Content) checkReproducesFolder(e Extension, folder *Content, now *Bundle) error {
@@ -181,4 +173,102 @@ func (c *Content) checkReproducesFolder(e Extension, folder *Content, now *Bundl
 		}
 	}
 	return nil
+}
+
+// Exported returns the files that were exported for the bundle with an extension.
+// root is the folder's name below data.apps.
+func (c *Content) Exported(ctx context.Context, e Extension, root string) (map[string][]byte, error) {
+	if splitField(e.Rego) != nil {
+		return nil, problemsIn("spec.rego", "it has several files, which only a Policy can hold; ship it with acm policy")
+	}
+	base, err := c.Uncompiled()
+	if err != nil {
+		return nil, err
+	}
+	if e.Tests == "" {
+		e.Tests = fmt.Sprintf(firstTests, base.Manifest.Policy)
+	}
+	whole, b, err := c.uncompiledWith(e)
+	if err != nil {
+		return nil, err
+	}
+	files, err := c.extendedFiles(whole)
+	if err != nil {
+		return nil, InSpec(ProblemsOf(err))
+	}
+	for rel, raw := range whole.Files {
+		if strings.HasSuffix(rel, regoSuffix) {
+			continue
+		}
+		files[rel], err = indentedJSON(json.RawMessage(raw))
+		if err != nil {
+			return nil, err
+		}
+	}
+	files[ownRules] = b.withHeader(inlineRules, e.Rego)
+	files[ownTests] = b.withHeader(inlineTests, e.Tests)
+	rel, collected, err := whole.CollectedFile(ctx)
+	if err != nil {
+		return nil, InSpec(ProblemsOf(err))
+	}
+	if rel != "" {
+		files[rel] = collected
+	}
+	files, err = toExportRoot(files, base.Manifest.Policy, root)
+	if err == nil && root != base.Manifest.Policy {
+		files[testingFile], err = forwardedHelpers(base.Manifest.Policy, root)
+	}
+	return files, err
+}
+
+// toExportRoot returns the files under the export's root, with tests that use the helpers of testingFile.
+func toExportRoot(files map[string][]byte, bundle, root string) (map[string][]byte, error) {
+	moved, err := moveRoot(files, bundle, root)
+	if tests, has := moved[ownTests]; has && bundle != root {
+		moved[ownTests] = withHelpersOf(root, tests)
+	}
+	return moved, err
+}
+
+// toBundleRoot is the inverse of toExportRoot.
+func toBundleRoot(files map[string][]byte, bundle, root string) (map[string][]byte, error) {
+	moved, err := moveRoot(files, root, bundle)
+	if tests, has := moved[ownTests]; has {
+		moved[ownTests] = bytes.ReplaceAll(tests, []byte(helpersOf(bundle)), []byte("data.acm.testing"))
+	}
+	return moved, err
+}
+
+// IsTeamsRego reports whether a file of an exported folder is Rego that the team has written.
+func IsTeamsRego(rel string) bool {
+	return strings.HasSuffix(rel, regoSuffix) && !strings.HasPrefix(rel, extendedFolder+"/")
+}
+
+// WithoutFurtherRego returns an exported folder without the Rego files that a team has added.
+func (c *Content) WithoutFurtherRego() *Content {
+	files := maps.Clone(c.Files)
+	maps.DeleteFunc(files, func(rel string, _ []byte) bool { return IsTeamsRego(rel) && rel != ownRules && rel != ownTests })
+	return &Content{Name: c.Name, Files: files}
+}
+
+// InExport returns the problems of a Policy's rego and tests with their files and lines in this exported folder.
+func (c *Content) InExport(e Extension, found Problems) Problems {
+	out := slices.Clone(found)
+	for i := range out {
+		switch p := &out[i]; p.File {
+		case "spec.rego":
+			c.moveToFile(p, ownRules, e.Rego)
+		case "spec.tests":
+			c.moveToFile(p, ownTests, e.Tests)
+		}
+	}
+	return out
+}
+
+// moveToFile points a problem at the file that has the field's text below a header.
+func (c *Content) moveToFile(p *Problem, rel, field string) {
+	p.File = path.Join(c.Name, rel)
+	if p.Line > 0 {
+		p.Line += bytes.Count(c.Files[rel], []byte("\n")) - strings.Count(field, "\n")
+	}
 }
