@@ -187,11 +187,11 @@ defer contains {"code": "team.backup", "message": "begin nothing"} if {
 
 func TestTeamNames(t *testing.T) {
 	t.Run("a helper does not join the bundle's", func(t *testing.T) {
-		loaded := compile(t, "mongodb", bundle.Extension{Rego: "removed if input.operation.leaves"})
+		loaded := compile(t, "mongodb", bundle.Extension{Rego: "is_removed_from_replica_set if input.operation.leaves"})
 		j := judgeWith(t, loaded, wellLed(3), step{scaleIn, 2}, "shop", byACM)
 		require.Equal(t, decision.Defer, j.Verdict)
 		require.Equal(t, "mongodb.still_member", j.Reasons[0].Code)
-		require.Contains(t, fmt.Sprint(loaded.Bundle.Warnings), "spec.rego:1: nothing reads removed")
+		require.Contains(t, fmt.Sprint(loaded.Bundle.Warnings), "spec.rego:1: nothing reads is_removed_from_replica_set")
 	})
 	const holdIf = `defer contains {"code": "team.held", "message": "held"} if `
 	for name, c := range map[string]struct{ bundle, rego string }{
@@ -199,7 +199,7 @@ func TestTeamNames(t *testing.T) {
 		"a variable has the name of a later helper": {"vault", holdIf + `{ other_votes = input.operation.pod; other_votes == "db-1" }`},
 		"a rule reads the bundle's helpers":         {"etcd", holdIf + `{ member_list_is_known; index_of(member_entries[0].name) == 1 }`},
 		"a rule names a helper in full":             {"etcd", "package apps.etcd\n" + holdIf + `data.apps.etcd.index_of(input.operation.pod) == 1`},
-		"a helper is a key":                         {"elasticsearch", holdIf + `{ {"db-1": true}[name]; name != "" }`},
+		"a helper is a key":                         {"elasticsearch", holdIf + `{ {"db-1": true}[node_name]; node_name != "" }`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			loaded := compile(t, c.bundle, bundle.Extension{Rego: c.rego})

@@ -20,7 +20,9 @@ defer contains {"code": "p.wait", "message": "m"} if risky(input.operation)` + h
 	"a test leaves a key out": {
 		Rego: holdsDisruptions,
 		Tests: `is_urgent(change) if change.urgent
-test_not_urgent if not is_urgent({"pod": "db-0"})`,
+urgency := "high" if is_urgent({"pod": "db-0"})
+default urgency := "low"
+test_low if urgency == "low"`,
 		Refusal: `spec.tests:2: .*is_urgent: .*never holds.*urgent.*object.get`,
 	},
 	"a test expects a default that has changed": {
