@@ -94,7 +94,7 @@ func TestRepository(t *testing.T) {
     test_a_registered_member_stays if testing.ask(spec).verdict == "defer"
 `)
 		exportTo(t, "b", policyHead+"  extends: vault\n  rego: may_vote(pod) if pod == 1\n  tests: test_own if policy.may_vote(1)\n")
-		exportTo(t, "c", policyHead+"  extends: kafka\n  rego: waits_for_vote(_) if input.operation.joins\n")
+		exportTo(t, "c", policyHead+"  extends: kafka\n  rego: step_needs_vote_of(_) if input.operation.joins\n")
 		exportTo(t, "d", policyHead+"  extends: etcd\n  rego: second if index_of(\"db-1\") == 1\n  tests: test_borrowed if policy.second\n")
 		requireShell(t, "PASS: 5/5", "opa check --strict .; opa test a; opa test .")
 		requireOutput(t, 0, "b: ok", "check", ".")

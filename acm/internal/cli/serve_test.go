@@ -57,7 +57,7 @@ func TestServeTellsWhatItLacks(t *testing.T) {
 	code, out := acm("serve")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, `required flag(s) "bundles" not set`)
-	code, out = acm("serve", "--bundles", t.TempDir(), "--namespace", "still-accepted", "--kubeconfig", "/nowhere")
+	code, out = acm("serve", "--bundles", t.TempDir(), "--kubeconfig", "/nowhere")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "finding the Kubernetes API")
 	code, out = acm("serve", "--bundles", t.TempDir(), "--decision-log", "/nowhere/log")

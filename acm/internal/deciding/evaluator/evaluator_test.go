@@ -139,7 +139,7 @@ func TestUnchangedQuestionsRepeatTheirDefersWithoutThePolicy(t *testing.T) {
 	require.NotEqual(t, later.ID, other.ID, "the bundle changed")
 }
 
-func TestADenialIsParkedAlsoForAnOperatorThatKeepsNoTokens(t *testing.T) {
+func TestADenialIsParkedWithoutAnEvaluation(t *testing.T) {
 	c := newFixture(t)
 	c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome {
 		return decision.Outcome{Deny: []any{map[string]any{"code": "a.never", "message": "no"}}}
@@ -150,6 +150,7 @@ func TestADenialIsParkedAlsoForAnOperatorThatKeepsNoTokens(t *testing.T) {
 	asked := c.policy.asked.Load()
 	parked := waits(1)
 	parked.State = decision.Denied
+	parked.DenialToken = d.DenialToken
 	require.Empty(t, c.evaluator.Evaluate(context.Background(), c.request(parked)).Decisions)
 	require.Equal(t, asked, c.policy.asked.Load())
 	c.policy.answer, c.policy.revision = oneAtATime, "r2"
@@ -443,9 +444,13 @@ func TestDeniedPeersThatAreEvaluatedAnewCountAsWaiting(t *testing.T) {
 	c.policy.answer = func(*decision.Question, *facts.Snapshot) decision.Outcome {
 		return decision.Outcome{Deny: []any{map[string]any{"code": "a.freeze", "message": "frozen"}}}
 	}
-	c.ask(waits(1), waits(2))
+	tokens := map[string]string{}
+	for _, d := range c.ask(waits(1), waits(2)) {
+		tokens[d.Pod] = d.DenialToken
+	}
 	denied := func(i int) decision.Instance {
 		in := waits(i)
+		in.DenialToken = tokens[in.Pod]
 		in.State = decision.Denied
 		return in
 	}

@@ -196,7 +196,7 @@ func TestTeamNames(t *testing.T) {
 	const holdIf = `defer contains {"code": "team.held", "message": "held"} if `
 	for name, c := range map[string]struct{ bundle, rego string }{
 		"a function has the name of a later helper": {"vault", `may_vote(pod) if pod == "db-1"` + "\n" + holdIf + "may_vote(input.operation.pod)"},
-		"a variable has the name of a later helper": {"vault", holdIf + `{ other_votes = input.operation.pod; other_votes == "db-1" }`},
+		"a variable has the name of a later helper": {"vault", holdIf + `{ remaining_voters = input.operation.pod; remaining_voters == "db-1" }`},
 		"a rule reads the bundle's helpers":         {"etcd", holdIf + `{ member_list_is_known; index_of(member_entries[0].name) == 1 }`},
 		"a rule names a helper in full":             {"etcd", "package apps.etcd\n" + holdIf + `data.apps.etcd.index_of(input.operation.pod) == 1`},
 		"a helper is a key":                         {"elasticsearch", holdIf + `{ {"db-1": true}[node_name]; node_name != "" }`},
