@@ -65,6 +65,7 @@ func TestEarlierExport(t *testing.T) {
 }
 
 func TestEarlierExportOfTheFirstFormat(t *testing.T) {
+	putOPAOnPath(t)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "a"), os.DirFS("testdata/stored/export-1fb9910f")))
 	t.Chdir(dir)
