@@ -199,7 +199,7 @@ func TestTeamNames(t *testing.T) {
 		"a variable has the name of a later helper": {"vault", holdIf + `{ remaining_voters = input.operation.pod; remaining_voters == "db-1" }`},
 		"a rule reads the bundle's helpers":         {"etcd", holdIf + `{ member_list_is_known; index_of(member_entries[0].name) == 1 }`},
 		"a rule names a helper in full":             {"etcd", "package apps.etcd\n" + holdIf + `data.apps.etcd.index_of(input.operation.pod) == 1`},
-		"a helper is a key":                         {"elasticsearch", holdIf + `{ {"db-1": true}[node_name]; node_name != "" }`},
+		"a helper is a key":                         {"elasticsearch", holdIf + `{ {true: "db-1", false: "db-2"}[holds_data] == input.operation.pod; is_boolean(holds_data) }`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			loaded := compile(t, c.bundle, bundle.Extension{Rego: c.rego})
