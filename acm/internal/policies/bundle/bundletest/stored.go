@@ -26,8 +26,8 @@ test_low if urgency == "low"`,
 		Refusal: `spec.tests:2: .*is_urgent: .*never holds.*urgent.*object.get`,
 	},
 	"a test expects a default that has changed": {
-		Rego: holdsDisruptions,
-		Tests: `test_default if testing.options_for("default", {}).guard.min_pods == 99`,
+		Rego:    holdsDisruptions,
+		Tests:   `test_default if testing.options_for("default", {}).guard.min_pods == 99`,
 		Refusal: `spec.tests:1: test .*test_default failed`,
 	},
 }
