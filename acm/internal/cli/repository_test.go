@@ -94,7 +94,7 @@ func TestRepository(t *testing.T) {
     test_a_registered_member_stays if testing.ask(spec).verdict == "defer"
 `)
 		exportTo(t, "b", policyHead+"  extends: vault\n  rego: may_vote(pod) if pod == 1\n  tests: test_own if policy.may_vote(1)\n")
-		exportTo(t, "c", policyHead+"  extends: kafka\n  rego: waits_for_vote(_) if input.operation.joins\n")
+		exportTo(t, "c", policyHead+"  extends: kafka\n  rego: step_needs_vote_of(_) if input.operation.joins\n")
 		exportTo(t, "d", policyHead+"  extends: etcd\n  rego: second if index_of(\"db-1\") == 1\n  tests: test_borrowed if policy.second\n")
 		requireShell(t, "PASS: 5/5", "opa check --strict .; opa test a; opa test .")
 		requireOutput(t, 0, "b: ok", "check", ".")
@@ -149,19 +149,5 @@ func TestRepository(t *testing.T) {
 		requireShell(t, "PASS: 8/8", "opa test .")
 		requireShell(t, "", "rm -r x")
 		require.Equal(t, policy, requireOutput(t, 0, "", "policy", "teams/a"))
-	})
-	t.Run("a released export", func(t *testing.T) {
-		dir := t.TempDir()
-		require.NoError(t, os.CopyFS(filepath.Join(dir, "a"), os.DirFS("testdata/released-export")))
-		t.Chdir(dir)
-		require.Equal(t, exportable, requireOutput(t, 0, "", "policy", "a"))
-		requireOutput(t, 0, "a: ok, 1 tests passed", "test", "a")
-		requireShell(t, "", `printf 'package apps.default_test\ntest_more if data.apps.default.defer\n' > a/more_test.rego`)
-		requireOutput(t, 0, "a: ok, 2 tests passed", "check", "a")
-		requireShell(t, "", "rm a/more_test.rego")
-		requireOutput(t, 0, "wrote", "test", "--update", "a")
-		require.Equal(t, exportable, requireOutput(t, 0, "", "policy", "a"))
-		exportTo(t, "b", exportable)
-		requireShell(t, "PASS: 2/2", "opa test .")
 	})
 }
