@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,12 +51,23 @@ func judgeAltered(t *testing.T, loaded *bundle.Loaded, s state, st step, namespa
 	return judgeOnNodes(t, loaded, s, st, namespace, who, alter, nil)
 }
 
+// systems has the system of each loaded bundle. To find it, a mapping's expressions are compiled, which takes longer than a judgement.
+var systems sync.Map
+
+func cachedSystemOf(loaded *bundle.Loaded) system {
+	sys, found := systems.Load(loaded)
+	if !found {
+		sys, _ = systems.LoadOrStore(loaded, systemOf(loaded.Bundle.Manifest, nil))
+	}
+	return sys.(system)
+}
+
 // judgeOnNodes is judgeAltered with facts about the nodes.
 func judgeOnNodes(
 	t *testing.T, loaded *bundle.Loaded, s state, st step, namespace string, who preparer, alter func(map[string]*facts.Member), nodes map[string]*facts.Node,
 ) decision.Judgement {
 	policy := loaded.Policy.(*engine.Policy)
-	sys := systemOf(loaded.Bundle.Manifest, nil)
+	sys := cachedSystemOf(loaded)
 	r := requestFor(s, st, decision.ApplicationRef{Namespace: namespace, Name: setName, Policy: loaded.Bundle.Manifest.Policy})
 	r.RunsActions = who == byACM
 	pods := sys.podsOf(s)

@@ -20,6 +20,7 @@ func TestNoShippedBundleBreaksARule(t *testing.T) {
 	require.NotEmpty(t, folders)
 	for _, folder := range folders {
 		t.Run(folder.Name(), func(t *testing.T) {
+			t.Parallel()
 			loaded := extend(t, strings.ReplaceAll(folder.Name(), "-", "_"), bundle.Extension{})
 			require.False(t, systemOf(loaded.Bundle.Manifest, nil).unmodeled, "add the system to systems.go")
 			r := check(t, loaded)
