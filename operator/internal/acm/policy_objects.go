@@ -73,8 +73,8 @@ func (p Policies) Report(ctx context.Context, object *v1alpha1.Policy, sets map[
 	report := policy.Report{
 		Silent: failure, Unsupported: unsupported, Current: r.GetUid() == string(object.UID) && r.GetGeneration() == object.Generation,
 		Revision: acmv1.CutBundleError(r.GetRevision()), Problem: acmv1.CutBundleError(r.GetProblem()), Floor: acmv1.CutBundleError(r.GetFloor()),
-		OutdatedTests: acmv1.CutBundleError(r.GetOutdatedTests()),
-		Members:       map[string][]v1alpha1.PolicyMember{}, LastGood: r.GetLastGood(), LastGoodDigest: r.GetLastGoodDigest(),
+		Warnings: acmv1.CutBundleError(r.GetOutdatedTests()),
+		Members:  map[string][]v1alpha1.PolicyMember{}, LastGood: r.GetLastGood(), LastGoodDigest: r.GetLastGoodDigest(),
 	}
 	for _, m := range r.GetMembers() {
 		report.Members[m.GetSet()] = append(report.Members[m.GetSet()], memberOf(m))

@@ -34,8 +34,8 @@ func TestStatus(t *testing.T) {
 	require.Equal(t, []any{"freeze", int64(1), metav1.ConditionUnknown}, []any{silent.Floor, silent.ObservedGeneration, silent.Conditions[0].Status})
 }
 
-func TestAnOutdatedTestIsAWarningOfAReadyPolicy(t *testing.T) {
-	r := Report{Current: true, Revision: "r1", OutdatedTests: "spec.tests:1: test_single failed"}
+func TestAReadyPolicyShowsItsWarnings(t *testing.T) {
+	r := Report{Current: true, Revision: "r1", Warnings: "spec.tests:1: test_single failed"}
 	ready := Status(&v1alpha1.Policy{}, nil, 0, r, time.Unix(1e9, 0)).Conditions[0]
 	require.Equal(t, metav1.ConditionTrue, ready.Status)
 	require.Equal(t, "r1 decides. Warning: spec.tests:1: test_single failed", ready.Message)

@@ -30,8 +30,8 @@ type Report struct {
 	Current bool
 	// Revision is that of the rules that decide; empty if none do. Problem is why this generation could not be loaded.
 	Revision, Problem, Floor string
-	// OutdatedTests names the tests that passed before an upgrade and fail now, and the thresholds and raw facts of a wrong type.
-	OutdatedTests string
+	// Warnings names the thresholds and raw facts of a wrong type.
+	Warnings string
 	// Members are by set.
 	Members map[string][]v1alpha1.PolicyMember
 	// LastGood are the last good rules, to be stored. It is nil if the rules with LastGoodDigest are stored already.
@@ -105,8 +105,8 @@ func Status(p *v1alpha1.Policy, sets map[string]string, wanted int, r Report, no
 	case r.Problem == "" && p.Spec.Targets != nil && len(sets) == 0:
 		setCondition(v1alpha1.PolicyReady, metav1.ConditionFalse, "SelectsNothing", "spec.targets finds no StatefulSet and no pod that this Policy could decide for. "+
 			"A pod also needs the label of spec.applicationLabel, and Drains in spec.holds; see: kubectl get statefulsets,pods --show-labels -n "+p.Namespace)
-	case r.Problem == "" && r.OutdatedTests != "":
-		setCondition(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides. Warning: "+r.OutdatedTests)
+	case r.Problem == "" && r.Warnings != "":
+		setCondition(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides. Warning: "+r.Warnings)
 	case r.Problem == "":
 		setCondition(v1alpha1.PolicyReady, metav1.ConditionTrue, "InForce", r.Revision+" decides")
 	case r.Revision != "":
