@@ -12,11 +12,9 @@ import (
 func TestEveryReleasedFlagIsStillTaken(t *testing.T) {
 	cmd, _ := newCommand()
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = false }) // the help leaves out a flag that is only kept for old manifests
-	missing, err := released.Missing("operator-flags", released.Flags(func(args ...string) string {
+	released.RequireKept(t, "operator-flags", released.Flags(func(args ...string) string {
 		sub, _, err := cmd.Find(args)
 		require.NoError(t, err)
 		return sub.UsageString()
 	}))
-	require.NoError(t, err)
-	require.Empty(t, missing)
 }

@@ -12,7 +12,8 @@
 //
 //   - ASSENT_SEEDS (7) is the number of seeds, and ASSENT_FIRST_SEED (1) the first. ASSENT_SEED runs one seed alone.
 //   - ASSENT_LOG names a file for the whole log.
-//   - ASSENT_MISFORTUNES=all tries every fault after each write. Otherwise the faults take turns.
+//   - ASSENT_MISFORTUNES=all tries every fault after each write. Otherwise the faults take turns. It also upgrades after each write
+//     of the commits before the last release.
 //
 // # Faults
 //

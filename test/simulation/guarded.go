@@ -40,6 +40,12 @@ func (w *World) createGuarded(ctx context.Context, minor kubernetes.Minor, chang
 	}
 	w.note("the user creates a labeled StatefulSet on Kubernetes 1.%d: %s, %s, whenScaled %s", minor,
 		set.Spec.PodManagementPolicy, strategyText(set.Spec.UpdateStrategy), set.Spec.PersistentVolumeClaimRetentionPolicy.WhenScaled)
+	w.addKubernetes(ctx, minor)
+	w.nodes.must(w.user.Create(ctx, set))
+}
+
+// addKubernetes starts the controllers and the admission that serve a StatefulSet.
+func (w *World) addKubernetes(ctx context.Context, minor kubernetes.Minor) {
 	w.guarded = &guarded{w: w, minor: minor, watch: newGuardInvariants(w)}
 	w.API.Hooks.Policy = kubernetes.Admission{API: w.API}.Probe
 	w.API.Hooks.Mutate = func(actor string, o client.Object) {
@@ -50,7 +56,6 @@ func (w *World) createGuarded(ctx context.Context, minor kubernetes.Minor, chang
 			o.SetFinalizers([]string{pvcProtection})
 		}
 	}
-	w.nodes.must(w.user.Create(ctx, set))
 }
 
 func strategyText(s appsv1.StatefulSetUpdateStrategy) string {

@@ -113,7 +113,7 @@ func (v *invariants) noteImageEdit(wr apiserver.Write) {
 // leadership term that acts; one pod at most for each approval; within the budget.
 func (v *invariants) podRemoved(wr apiserver.Write) {
 	pod := wr.Before.(*corev1.Pod)
-	if pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded || pod.Labels[v1alpha1.LabelPlaceFor] != "" {
+	if pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded {
 		return // it runs nothing
 	}
 	if v.w.storage != nil && v.w.storage.watch.isCleared(pod, wr.Sent) {

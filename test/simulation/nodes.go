@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/simulation/kubernetes"
 )
 
@@ -47,7 +46,6 @@ func (n *nodes) possible(ctx context.Context) []func() {
 			} else if condition(pod, corev1.PodScheduled) == "" {
 				actions = append(actions, func() { n.unschedulable(ctx, pod) })
 			}
-		case pod.Labels[v1alpha1.LabelPlaceFor] != "": // its image does not exist
 		case n.isDueToCrash(pod):
 			actions = append(actions, func() { n.crashLate(ctx, pod) })
 		case pod.Status.Phase == "", pod.Status.ObservedGeneration < pod.Generation, !containersReady(pod) && n.comesUp(pod), inService(pod) != readyPod(pod) && containersReady(pod):

@@ -76,7 +76,8 @@ func (w *rebuildWorld) volumesByClaim() map[string]string {
 
 // giveUpClaims notes that a person consents to the loss of the pod's present PVCs.
 func (w *rebuildWorld) giveUpClaims(pod string) (uids []string) {
-	for _, name := range []string{"data-" + pod, "wal-" + pod} {
+	for _, template := range w.guarded.set().Spec.VolumeClaimTemplates {
+		name := template.Name + "-" + pod
 		w.storage.watch.consented[w.claim(name).UID] = true
 		uids = append(uids, string(w.claim(name).UID))
 	}

@@ -73,9 +73,7 @@ func beginWith(t testing.TB, seed uint64, policy string, bundles func() (*inproc
 	require.Empty(t, loaded.Problems())
 	clock, hooks := clocktesting.NewFakeClock(epoch), &acmHooks{}
 	acm := loaded.Sibling(inprocess.Options{Clock: clock, Notify: hooks.notify, Refresh: hooks.refresh})
-	w, err := newWorld(seed, policy, acm, clock, hooks)
-	require.NoError(t, err)
-	return w
+	return newWorld(seed, policy, acm, clock, hooks)
 }
 
 // settle steps until the set is settled. It fails with the end of the log.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -19,87 +20,155 @@ import (
 	"assent.dev/assent/test/simulation/apiserver"
 )
 
-// life is a scenario as a released operator has played it.
-type life struct {
-	scenario
+// resumable is a scenario that one release records, and a later one finishes.
+type resumable interface {
+	// emptyWorld returns a world without a set.
+	emptyWorld(t *testing.T, seed uint64) *World
+	// play runs the whole scenario. It calls beforeEdit before each edit of the user.
+	play(t *testing.T, w *World, beforeEdit func())
+	// restore sets what no object shows, once the world has the objects of the idle set.
+	restore(t *testing.T, w *World) (finish finisher)
+}
+
+// finisher makes the edits that the user had not made by the last recorded change, and requires the scenario's end.
+type finisher func(last released.Change)
+
+// resumables returns the scenarios by the names of their recordings.
+func resumables() map[string]resumable {
+	all := map[string]resumable{}
+	for _, s := range scenarios {
+		all[strings.NewReplacer(",", "", " ", "-").Replace(s.name)] = s
+	}
+	for name, s := range guardedResumables {
+		all[name] = s
+	}
+	return all
+}
+
+// TestTodaysOperatorFinishesWhatTheReleasedOneBegan upgrades an idle set, and after each write of each operation. The
+// invariants hold each deletion to an approval, and both operators together delete as many Pods as one alone.
+func TestTodaysOperatorFinishesWhatTheReleasedOneBegan(t *testing.T) {
+	all := resumables()
+	if released.Recording() {
+		for name, s := range all {
+			released.RecordLife(t, name, recordWrites(t, s))
+		}
+		return
+	}
+	for _, commit := range released.CommitsWithLives(t) {
+		for _, name := range released.Lives(t, commit) {
+			t.Run(commit+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				require.Contains(t, all, name, "no scenario has the recording's name")
+				readRecording(t, all[name], released.Life(t, commit, name)).upgrade(t, writesBetweenUpgrades(commit))
+			})
+		}
+	}
+}
+
+// writesBetweenUpgrades is 1 for the last release. Of the commits before it, only `make simulate` tries each write.
+func writesBetweenUpgrades(commit string) int {
+	if commit == released.Commit || os.Getenv("ASSENT_MISFORTUNES") == "all" {
+		return 1
+	}
+	return 25
+}
+
+// recordWrites plays the scenario, and returns all its writes.
+func recordWrites(t *testing.T, s resumable) (changes []released.Change) {
+	w, edits := s.emptyWorld(t, 11), 0
+	note := func(c apiserver.Change) {
+		text, err := json.Marshal(c.Object)
+		require.NoError(t, err)
+		changes = append(changes, released.Change{At: w.Clock.Now().UTC(), Edits: edits, Deletions: w.watch.deletions, Deleted: c.Deleted, Object: text})
+	}
+	for _, n := range w.API.Objects(nodeKind) {
+		note(apiserver.Change{Object: n})
+	}
+	w.API.Watch(note)
+	w.onWrite = func(apiserver.Write) error {
+		changes[len(changes)-1].Operator = true
+		return nil
+	}
+	s.play(t, w, func() { edits++ })
+	return changes
+}
+
+// recording is a scenario as a released operator has played it.
+type recording struct {
+	resumable
 	recorded []released.Change
 	// changes are the same, in today's types.
 	changes []apiserver.Change
+	// idleAt is the number of changes before the user's first edit.
+	idleAt int
 }
 
-// TestTodaysOperatorFinishesWhatTheReleasedOneBegan upgrades at rest, and after each write of each operation. The
-// invariants hold each deletion to an approval, and both operators together delete as many Pods as one alone.
-func TestTodaysOperatorFinishesWhatTheReleasedOneBegan(t *testing.T) {
-	for _, commit := range released.Tested() {
-		t.Run(commit, func(t *testing.T) { upgradeFrom(t, commit) })
+// readRecording requires that today's types hold every value of every recorded object.
+func readRecording(t *testing.T, s resumable, recorded []released.Change) *recording {
+	r := &recording{resumable: s}
+	decoder := serializer.NewCodecFactory(scheme()).UniversalDeserializer()
+	for _, c := range recorded {
+		decoded, kind, err := decoder.Decode(c.Object, nil, nil)
+		require.NoError(t, err)
+		released.RequireWhole(t, c.Object, decoded)
+		o := decoded.(client.Object)
+		if o.GetLabels()["assent.dev/place-for"] != "" {
+			continue // a placeholder Pod has no data, and 0.1.0 deletes it when it starts
+		}
+		r.recorded = append(r.recorded, c)
+		r.changes = append(r.changes, apiserver.Change{GVK: *kind, Object: o, Deleted: c.Deleted})
 	}
+	r.idleAt = slices.IndexFunc(r.recorded, func(c released.Change) bool { return c.Edits > 0 })
+	return r
 }
 
-func upgradeFrom(t *testing.T, commit string) {
-	names, err := released.Lives(commit)
-	require.NoError(t, err)
-	for _, name := range names {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := readLife(t, commit, name)
-			atRest := slices.IndexFunc(l.recorded, func(c released.Change) bool { return c.Edits > 0 })
-			for _, n := range []int{atRest, len(l.recorded)} {
-				t.Run(fmt.Sprintf("at rest after change %d", n), func(t *testing.T) { l.rests(t, n) })
-			}
-			for i, c := range l.recorded {
-				if c.Operator && c.Edits > 0 {
-					t.Run(fmt.Sprintf("after change %d", i+1), func(t *testing.T) { l.goesOn(t, l.upgradeAfter(t, i+1), c) })
-				}
-			}
+// upgrade starts today's operator before the first edit, after the last change, and after one in so many of the operator's writes.
+func (r *recording) upgrade(t *testing.T, oneIn int) {
+	for _, n := range []int{r.idleAt, len(r.recorded)} {
+		t.Run(fmt.Sprintf("idle after change %d", n), func(t *testing.T) {
+			w, finish := r.upgradeAfter(t, n)
+			r.requireUnchanged(t, w, n)
+			finish(r.recorded[n-1])
 		})
 	}
-}
-
-// readLife requires that today's types hold every value of every recorded object.
-func readLife(t *testing.T, commit, name string) *life {
-	at := slices.IndexFunc(scenarios, func(s scenario) bool { return strings.NewReplacer(",", "", " ", "-").Replace(s.name) == name })
-	require.GreaterOrEqual(t, at, 0, "no scenario has the recording's name")
-	recorded, err := released.Life(commit, name)
-	require.NoError(t, err)
-	l := &life{scenario: scenarios[at], recorded: recorded}
-	decoder := serializer.NewCodecFactory(begin(t, 1, "default").user.Scheme()).UniversalDeserializer()
-	for _, c := range recorded {
-		o, kind, err := decoder.Decode(c.Object, nil, nil)
-		require.NoError(t, err)
-		require.Empty(t, released.Lost(kind.Kind, plain(t, c.Object), plain(t, o)))
-		l.changes = append(l.changes, apiserver.Change{GVK: *kind, Object: o.(client.Object), Deleted: c.Deleted})
+	writes := 0
+	for i, c := range r.recorded {
+		if !c.Operator || c.Edits == 0 {
+			continue
+		}
+		writes++
+		if writes%oneIn == oneIn/2 {
+			t.Run(fmt.Sprintf("after change %d", i+1), func(t *testing.T) {
+				_, finish := r.upgradeAfter(t, i+1)
+				finish(c)
+			})
+		}
 	}
-	return l
 }
 
-func plain(t *testing.T, o any) (members map[string]any) {
-	text, err := json.Marshal(o)
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(text, &members))
-	return members
-}
-
-// upgradeAfter is the world after n recorded changes, with today's operator and ACM just started.
-func (l *life) upgradeAfter(t *testing.T, n int) *World {
-	w := begin(t, uint64(n), cmp.Or(l.policy, "default"))
-	w.localDisks = l.local
+// upgradeAfter returns the world after n recorded changes, with today's operator and ACM just started.
+func (r *recording) upgradeAfter(t *testing.T, n int) (w *World, finish finisher) {
+	w = r.emptyWorld(t, uint64(n))
 	w.operator.stop()
-	for i, c := range l.changes[:n] {
+	for i, c := range r.changes[:n] {
 		c.Object = c.Object.DeepCopyObject().(client.Object)
-		w.Clock.SetTime(l.recorded[i].At)
+		w.Clock.SetTime(r.recorded[i].At)
 		require.NoError(t, w.API.Replay(c))
 		w.app.follow()
+		if i+1 == r.idleAt {
+			finish = r.restore(t, w)
+		}
 	}
 	w.restartACM()
 	w.startOperator()
-	return w
+	return w, finish
 }
 
-// rests requires that the upgrade changes nothing that was there. If the user's edit is still to come, it is made then.
-func (l *life) rests(t *testing.T, n int) {
-	w := l.upgradeAfter(t, n)
+// requireUnchanged requires that today's operator changes no value of the objects that the first n changes have left.
+func (r *recording) requireUnchanged(t *testing.T, w *World, n int) {
 	before := map[string]runtime.Object{}
-	for _, c := range l.changes[:n] {
+	for _, c := range r.changes[:n] {
 		for _, o := range w.API.Objects(c.GVK) {
 			before[c.GVK.Kind+" "+o.GetName()] = o
 		}
@@ -112,48 +181,60 @@ func (l *life) rests(t *testing.T, n int) {
 			continue // one that has ended is removed after a while
 		}
 		require.NoError(t, err)
-		was := plain(t, o)
-		delete(was["metadata"].(map[string]any), "resourceVersion")
-		delete(was["metadata"].(map[string]any), "generation")
-		// Texts for people may change. So may what the operator's own budget allows while the webhook is away.
-		lost := slices.DeleteFunc(released.Lost(name, was, plain(t, now)), func(line string) bool {
+		was := o.DeepCopyObject().(client.Object)
+		was.SetResourceVersion("")
+		was.SetGeneration(0)
+		// Texts for people may change. So may what the operator's own PDB allows while the webhook is away.
+		lost := slices.DeleteFunc(released.Lost(name, released.Plain(t, was), released.Plain(t, now)), func(line string) bool {
 			return strings.Contains(line, "].message: ") || strings.HasPrefix(line, "PodDisruptionBudget db-eviction-guard.spec.minAvailable: ")
 		})
 		require.Empty(t, lost, "%s", w.Tail(40))
 	}
-	l.goesOn(t, w, l.recorded[n-1])
 }
 
-// goesOn makes the edits that the user had not made by the last recorded change, and requires the scenario's end.
-func (l *life) goesOn(t *testing.T, w *World, last released.Change) {
-	ctx, end := t.Context(), l.scenario
+func (s scenario) emptyWorld(t *testing.T, seed uint64) *World {
+	w := begin(t, seed, cmp.Or(s.policy, "default"))
+	w.localDisks = s.local
+	return w
+}
+
+func (s scenario) play(t *testing.T, w *World, beforeEdit func()) {
+	w.createSet(t.Context(), setName, 3, "v1", s.spec)
+	w.settle(t.Context(), t, patience)
+	w.rest(t.Context(), t)
+	s.resume(t, w, released.Change{}, beforeEdit)
+}
+
+func (s scenario) restore(t *testing.T, w *World) finisher {
+	return func(last released.Change) { s.resume(t, w, last, func() {}) }
+}
+
+func (s scenario) resume(t *testing.T, w *World, last released.Change, beforeEdit func()) {
+	ctx := t.Context()
 	// The user has opened the node again before the new Pod had a node. So that Pod may return there.
-	if p := w.pod("db-1"); last.Edits > 1 && !l.local && end.pods["db-1"] != "" && (p == nil || p.Spec.NodeName == "") {
-		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1": "", "db-2": end.pods["db-2"]}
+	if p := w.pod("db-1"); last.Edits > 1 && !s.local && s.pods["db-1"] != "" && (p == nil || p.Spec.NodeName == "") {
+		s.pods = map[string]string{"db-0": s.pods["db-0"], "db-1": "", "db-2": s.pods["db-2"]}
 	}
-	hadPlaceholder := w.pod("db-1-place") != nil
 	if last.Edits < 1 {
-		l.first(ctx, w)
+		beforeEdit()
+		s.first(ctx, w)
 	}
-	if last.Edits < 2 && l.until != nil {
-		w.until(ctx, t, "what comes next", func() bool { return l.until(w) })
+	if last.Edits < 2 && s.until != nil {
+		w.until(ctx, t, "what comes next", func() bool { return s.until(w) })
 	}
-	if last.Edits < 2 && l.then != nil {
-		l.then(ctx, w)
+	if last.Edits < 2 && s.then != nil {
+		beforeEdit()
+		s.then(ctx, w)
 	}
 	w.settle(ctx, t, patience)
 	w.rest(ctx, t)
 	require.Empty(t, w.watch.violations, "%s", w.Tail(200))
-	if l.deletions != anyNumber {
-		require.Equal(t, l.deletions, last.Deletions+w.watch.deletions, "%s", w.Tail(200))
+	if s.deletions != anyNumber {
+		require.Equal(t, s.deletions, last.Deletions+w.watch.deletions, "%s", w.Tail(200))
 	}
 	// A new leader may withdraw a swap whose new Pod was not made yet. The next swap gives that pod the next number.
-	if node, swaps := end.pods["db-1-i1"]; swaps && slices.ContainsFunc(w.log, func(line string) bool { return strings.HasSuffix(line, "delete StatefulPod/db-1-i1") }) {
-		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1-i2": node, "db-2": end.pods["db-2"]}
+	if node, swaps := s.pods["db-1-i1"]; swaps && slices.ContainsFunc(w.log, func(line string) bool { return strings.HasSuffix(line, "delete StatefulPod/db-1-i1") }) {
+		s.pods = map[string]string{"db-0": s.pods["db-0"], "db-1-i2": node, "db-2": s.pods["db-2"]}
 	}
-	// An earlier release's placeholder may still take up n3 when the new Pod is scheduled. The next free node is n4.
-	if hadPlaceholder && end.pods["db-1"] == "n3" && w.pod("db-1").Spec.NodeName == "n4" {
-		end.pods = map[string]string{"db-0": end.pods["db-0"], "db-1": "n4", "db-2": end.pods["db-2"]}
-	}
-	end.ends(t, w)
+	s.ends(t, w)
 }

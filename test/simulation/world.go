@@ -6,12 +6,14 @@ import (
 	"math/rand/v2"
 	"sort"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
@@ -134,17 +136,18 @@ type World struct {
 	steps   int
 }
 
+// scheme has the kinds of Kubernetes and of Assent. All worlds share it.
+var scheme = sync.OnceValue(func() *runtime.Scheme {
+	s := runtime.NewScheme()
+	utilruntime.Must(clientgoscheme.AddToScheme(s))
+	utilruntime.Must(v1alpha1.AddToScheme(s))
+	return s
+})
+
 // newWorld makes a world with a set of the given size that runs on the bundle of that name.
-func newWorld(seed uint64, policy string, acm *inprocess.ACM, clock *clocktesting.FakeClock, hooks *acmHooks) (*World, error) {
-	scheme := runtime.NewScheme()
-	if err := clientgoscheme.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("registering kinds: %w", err)
-	}
-	if err := v1alpha1.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("registering kinds: %w", err)
-	}
+func newWorld(seed uint64, policy string, acm *inprocess.ACM, clock *clocktesting.FakeClock, hooks *acmHooks) *World {
 	w := &World{
-		Rand: rand.New(rand.NewPCG(seed, 1)), Clock: clock, API: apiserver.New(scheme, clock), ACM: acm, acmUp: true, policy: policy, began: clock.Now(), maxStep: 20 * time.Millisecond,
+		Rand: rand.New(rand.NewPCG(seed, 1)), Clock: clock, API: apiserver.New(scheme(), clock), ACM: acm, acmUp: true, policy: policy, began: clock.Now(), maxStep: 20 * time.Millisecond,
 	}
 	w.user = w.API.Client("user")
 	w.app = newApplication(w, setName)
@@ -158,7 +161,7 @@ func newWorld(seed uint64, policy string, acm *inprocess.ACM, clock *clocktestin
 	hooks.world = w
 	w.addMachines(context.Background())
 	w.startOperator()
-	return w, nil
+	return w
 }
 
 // chance draws nothing for what never happens, so that a new kind of fault changes no run without faults.

@@ -18,11 +18,7 @@ func printed(args ...string) string {
 func TestBundlesWrittenForTheReleasedACMGetTheSameVerdicts(t *testing.T) {
 	got, err := released.Verdicts(printed, "../../../test/harness/released/testdata", t.TempDir())
 	require.NoError(t, err)
-	for _, commit := range released.Commits {
-		want, err := released.Recorded(commit, "verdicts")
-		require.NoError(t, err)
-		require.Equal(t, want, got, commit)
-	}
+	released.RequireKept(t, "verdicts", got)
 }
 
 func TestEveryReleasedCommandAndFlagIsStillTaken(t *testing.T) {
@@ -30,11 +26,9 @@ func TestEveryReleasedCommandAndFlagIsStillTaken(t *testing.T) {
 	eachCommand(root, func(cmd *cobra.Command) { // the help leaves out a flag that is only kept for old manifests
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = false })
 	})
-	missing, err := released.Missing("acm-flags", released.Flags(func(args ...string) string {
+	released.RequireKept(t, "acm-flags", released.Flags(func(args ...string) string {
 		cmd, _, err := root.Find(args)
 		require.NoError(t, err)
 		return cmd.UsageString()
 	}))
-	require.NoError(t, err)
-	require.Empty(t, missing)
 }

@@ -13,28 +13,6 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Recorded are the lines of testdata/COMMIT/NAME.txt, which that commit has given.
-func Recorded(commit, name string) ([]string, error) {
-	text, err := recorded.ReadFile("testdata/" + commit + "/" + name + ".txt")
-	return strings.Split(strings.TrimSpace(string(text)), "\n"), err
-}
-
-// Missing are the lines that any released commit has recorded and that today's lines lack, each after its commit.
-func Missing(name string, today []string) (missing []string, err error) {
-	for _, commit := range Commits {
-		lines, err := Recorded(commit, name)
-		if err != nil {
-			return nil, err
-		}
-		for _, line := range lines {
-			if !slices.Contains(today, line) {
-				missing = append(missing, commit+": "+line)
-			}
-		}
-	}
-	return missing, nil
-}
-
 var (
 	helpFlag    = regexp.MustCompile(`(?m)^ +((?:-\w, )?--[\w-]+(?: \w+)?)  `)
 	helpCommand = regexp.MustCompile(`(?m)^  ([\w-]+) `)

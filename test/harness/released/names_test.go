@@ -9,7 +9,5 @@ import (
 func TestEveryReleasedMetricCodeAndFieldIsStillDeclared(t *testing.T) {
 	today, err := Names("../../..")
 	require.NoError(t, err)
-	missing, err := Missing("names", today)
-	require.NoError(t, err)
-	require.Empty(t, missing, "users rely on these; if one is only written in another way now, add that way to declarations")
+	RequireKept(t, "names", today) // if a name is only declared in another way now, add that way to declarations
 }

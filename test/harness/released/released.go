@@ -1,4 +1,4 @@
-// Package released gives the source and the recordings of the released commits, which today's code must work with.
+// Package released has the source of the last release, the names that its users rely on, and samples of what each release has stored.
 package released
 
 import (
@@ -11,22 +11,14 @@ import (
 	"path/filepath"
 )
 
-// Commit is the first released commit.
-const Commit = "bd2afca"
-
-// Commits are all released commits, oldest first. Each has its recordings in a folder of testdata.
-var Commits = []string{Commit, "7d04792", "46515fa8", "a7a09de6", "1fb9910f", "e252daf5"}
-
-// Tested returns the commits that the slow tests of upgrades start from: the last one, or all with ASSENT_RELEASES=all.
-func Tested() []string {
-	if os.Getenv("ASSENT_RELEASES") == "all" {
-		return Commits
-	}
-	return Commits[len(Commits)-1:]
-}
+// The last release. The script record rewrites these lines.
+const (
+	Version = "0.1.0"
+	Commit  = "3bfd623a"
+)
 
 // Source returns a folder with a commit of the repository at root. Nobody may write to it: all processes and all clones
-// share it. Go's build cache depends on a package's path, so they share the compiled packages too.
+// share it.
 func Source(ctx context.Context, root, commit string) (string, error) {
 	cache, err := cacheDir()
 	if err != nil {
@@ -51,6 +43,23 @@ func Source(ctx context.Context, root, commit string) (string, error) {
 	// The folder appears whole or not at all. If another process was first, its folder has the same files.
 	if err := os.Rename(filepath.Join(scratch, "source"), dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", fmt.Errorf("keeping commit %s: %w", commit, err)
+	}
+	return dir, nil
+}
+
+// Binaries returns a folder with the operator and the ACM of Commit. The flags are those of package binaries, so Go compiles only the
+// packages that differ from today's, and links only once.
+func Binaries(ctx context.Context, root string) (string, error) {
+	source, err := Source(ctx, root, Commit)
+	if err != nil {
+		return "", err
+	}
+	dir := source + "-bin"
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-w", "-o", dir+"/", "./operator", "./acm")
+	cmd.Dir = source
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("building commit %s: %w\n%s", Commit, err, out)
 	}
 	return dir, nil
 }
