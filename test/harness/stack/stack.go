@@ -55,8 +55,6 @@ type Options struct {
 	// Released is the program that runs in its released version, as in the middle of an upgrade; empty: none. The bundles
 	// are then the released ones, too.
 	Released Program
-	// Commit is that released version; empty: the first.
-	Commit string
 	// Size is trial, guard or full, and Namespaces are those that Assent serves. The default is full, for the whole cluster.
 	// Neither works with Released.
 	Size       string
@@ -95,7 +93,7 @@ type Stack struct {
 	acm      *Process
 	operator *kept
 	acmAddr  string
-	// console is where the ACM serves its console; empty for a released ACM, which has none.
+	// console is where the ACM serves its console.
 	console string
 	// released is the folder of the released source; empty without Options.Released.
 	released string
@@ -166,7 +164,7 @@ func (s *Stack) sourceOf(p Program) string {
 
 func (s *Stack) build(ctx context.Context) (err error) {
 	if s.o.Released != "" {
-		if s.released, err = released.Source(ctx, s.o.Root, cmp.Or(s.o.Commit, released.Commit)); err != nil {
+		if s.released, err = released.Source(ctx, s.o.Root, released.Commit); err != nil {
 			return err
 		}
 	}
@@ -240,12 +238,6 @@ func (s *Stack) install(ctx context.Context) error {
 	if s.webhooks, err = child.FreeAddress(); err != nil {
 		return err
 	}
-	// An upgrade applies today's manifests over the released ones, and deletes nothing.
-	if s.o.Released == ACM {
-		if err := s.apply(ctx, s.released); err != nil {
-			return err
-		}
-	}
 	return s.apply(ctx, s.sourceOf(Operator))
 }
 
@@ -297,21 +289,15 @@ func (s *Stack) StartACM(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.console == "" && s.o.Released != ACM {
+	if s.console == "" {
 		if s.console, err = child.FreeAddress(); err != nil {
 			return err
 		}
 	}
 	args := append([]string{
 		"serve", "--bundles", s.BundlesDir, "--listen", s.acmAddr, "--kubeconfig", kubeconfig,
-		"--health", health, "--metrics", "127.0.0.1:0", "--decision-log", s.DecisionLog,
+		"--health", health, "--metrics", "127.0.0.1:0", "--decision-log", s.DecisionLog, "--console", s.console,
 	}, s.o.ACMArgs...)
-	if s.console != "" {
-		args = append(args, "--console", s.console)
-	}
-	if s.released != "" {
-		args = append(args, "--namespace", Namespace) // as the released Deployment does
-	}
 	env, err := s.runtimeOf(ACM)
 	if err != nil {
 		return err

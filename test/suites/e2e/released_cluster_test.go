@@ -12,11 +12,14 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/test/harness/child"
@@ -34,20 +37,23 @@ type upgraded struct {
 	cp                *controlplane.ControlPlane
 	root              string
 	webhooks, acmAddr string
+	began             time.Time
 }
 
 func newUpgraded(t *testing.T) *upgraded {
-	root, err := filepath.Abs("../../..")
+	began := time.Now()
+	ctrllog.SetLogger(logr.Discard())
+	root, err := filepath.Abs(repository)
 	require.NoError(t, err)
 	cp, err := controlplane.Start(t.Context(), controlplane.Options{ControllerManager: true, Scheduler: true, Kwok: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, cp.Stop()) })
 	c, err := client.NewWithWatch(cp.Config(), client.Options{Scheme: wraplive.Scheme(t)})
 	require.NoError(t, err)
-	u := &upgraded{T: t, WithWatch: c, cp: cp, root: root}
+	u := &upgraded{T: t, WithWatch: c, cp: cp, root: root, began: began}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log("\n" + u.kubectl("", "get", "lss,op,spod,pods,pvc", "-o", "wide"))
+			t.Log("\n" + u.kubectl("", "get", "sts,lss,op,spod,pods,pvc", "-o", "wide"))
 		}
 	})
 	u.webhooks, u.acmAddr = u.address(), u.address()
@@ -92,7 +98,9 @@ func (u *upgraded) apply(source, layer string) {
 	require.NoError(u, err)
 	require.NoError(u, os.WriteFile(filepath.Join(overlay, "kustomization.yaml"), text, 0o600))
 	u.kubectl("", "apply", "--server-side", "-k", overlay)
-	u.kubectl("", "wait", "--for=condition=Established", "--timeout=3m", "crd", "--all")
+	if layer == "crd" || layer == "all" {
+		u.kubectl("", "wait", "--for=condition=Established", "--timeout=3m", "crd", "--all")
+	}
 }
 
 // keepPaths takes over the URLs that an operator has written. The shipped manifests name a Service, and leave the path to the
@@ -124,7 +132,8 @@ func (u *upgraded) programs(source, bin string) (stop func()) {
 	bundles := u.TempDir()
 	require.NoError(u, os.CopyFS(filepath.Join(bundles, "default"), os.DirFS(filepath.Join(source, "bundles/default"))))
 	require.NoError(u, os.CopyFS(filepath.Join(bundles, "ledger"), os.DirFS(filepath.Join(u.root, "test/harness/released/testdata/bundles/ledger"))))
-	stopACM := u.run(bin, stack.ACM, "--health", "serve", "--bundles", bundles, "--listen", u.acmAddr, "--metrics", "127.0.0.1:0", "--namespace", stack.Namespace)
+	// A new operator gets no approval until those of an earlier one have expired, so they expire soon.
+	stopACM := u.run(bin, stack.ACM, "--health", "serve", "--bundles", bundles, "--listen", u.acmAddr, "--metrics", "127.0.0.1:0", "--expires-after", "5s")
 	// Without leader election: on a busy machine the operator would lose its Lease, and end.
 	stopOperator := u.run(bin, stack.Operator, "--health-probe-bind-address", "--acm", "default="+u.acmAddr, "--metrics-bind-address", "127.0.0.1:0",
 		"--leader-election-namespace", stack.Namespace, "--webhook-bind-address", u.webhooks, "--webhook-host", "127.0.0.1")
@@ -159,12 +168,13 @@ func (u *upgraded) run(bin string, p stack.Program, healthFlag string, args ...s
 		answer, err := http.Get("http://" + health + "/readyz")
 		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
 	})
+	u.Logf("%5.1f s: %s is ready", time.Since(u.began).Seconds(), p)
 	return stop
 }
 
 // until logs the step, since an upgrade takes long.
 func (u *upgraded) until(what string, so func() bool) {
 	u.Helper()
-	u.Log("waiting until", what)
+	u.Logf("%5.1f s: waiting until %s", time.Since(u.began).Seconds(), what)
 	wait.For(u, what, so)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/test/harness/localnode"
-	"assent.dev/assent/test/harness/released"
 	"assent.dev/assent/test/harness/stack"
 	"assent.dev/assent/test/suites/e2e/scenario"
 )
@@ -20,21 +19,15 @@ func TestReleasedOperatorWorksWithTodaysACM(t *testing.T) { mixed(t, stack.Opera
 
 func TestReleasedACMWorksWithTodaysOperator(t *testing.T) { mixed(t, stack.ACM) }
 
+// mixed takes a real etcd under load through a rollout, a denial and its undoing, a scale-out and a scale-in.
 func mixed(t *testing.T, old stack.Program) {
 	t.Parallel()
-	for _, commit := range released.Commits {
-		t.Run(commit, func(t *testing.T) { mixedWith(t, old, commit) })
-	}
-}
-
-// mixedWith takes a real etcd under load through a rollout, a denial and its undoing, a scale-out and a scale-in.
-func mixedWith(t *testing.T, old stack.Program, commit string) {
-	root, err := filepath.Abs("../../..")
+	root, err := filepath.Abs(repository)
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
 	nodes := append(scenario.Nodes(), localnode.Node{Name: "n-a2", Zone: "a"}, localnode.Node{Name: "n-b2", Zone: "b"})
-	r, err := scenario.Start(ctx, scenario.Options{Dir: t.ArtifactDir(), Root: root, Out: t.Output(), Nodes: nodes, Released: old, Commit: commit})
+	r, err := scenario.Start(ctx, scenario.Options{Dir: t.ArtifactDir(), Root: root, Out: t.Output(), Nodes: nodes, Released: old})
 	require.NoError(t, err)
 	defer r.Close()
 	require.NoError(t, r.RollingUpdate(ctx))
@@ -42,9 +35,6 @@ func mixedWith(t *testing.T, old stack.Program, commit string) {
 	require.NoError(t, r.Scale(ctx, 5))
 	require.NoError(t, r.Scale(ctx, 3))
 	require.Equal(t, []string{"etcd-0", "etcd-1", "etcd-2"}, r.Pods())
-	leases, err := r.LeasesOfACMs(ctx)
-	require.NoError(t, err)
-	require.Equal(t, old == stack.ACM && commit == released.Commit, leases > 0, "only the first released ACM keeps Leases")
 	result, err := r.Finish(ctx)
 	require.NoError(t, err)
 	result.Print(t.Output())

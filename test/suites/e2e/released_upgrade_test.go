@@ -19,7 +19,6 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/harness/released"
-	"assent.dev/assent/test/harness/stack"
 	"assent.dev/assent/test/harness/wait"
 )
 
@@ -27,11 +26,15 @@ const (
 	newImage = `"template":{"spec":{"containers":[{"name":"main","image":"app:2"}]}}`
 	// hold is a finalizer that keeps a deleted Pod, and a taint that keeps a new one off its nodes. So a step stays in flight.
 	hold = "example.com/hold"
+	// updatedBeforeUpgrade is not held. So the upgrade finds its set with a new pod, a terminating one, and an old one.
+	updatedBeforeUpgrade = "guarded-rollout-2"
 )
 
 // caught is a set of three pods, and the state in which the upgrade finds it.
 type caught struct {
 	name, policy string
+	// guarded is true for a StatefulSet with the label, and false for a LiStatefulSet.
+	guarded bool
 	// edit is merged into the spec; mark is written on the node of pod 1.
 	edit, mark string
 	// inFlight is the type of the step that is under way, if any.
@@ -52,16 +55,20 @@ var everyState = []caught{
 	{name: "in", edit: `"replicas":2`, inFlight: v1alpha1.ScaleIn, state: "Stable", pods: "0 1 2"},
 	{name: "drain", mark: "temporary", inFlight: v1alpha1.Disrupt, state: "Stable", pods: "0 1 1 2"},
 	{name: "swap", mark: "permanent", inFlight: v1alpha1.SwapPods, state: "Stable", pods: "0 1 1 2"},
+	{name: "guarded-idle", guarded: true, state: "Stable", pods: "0 1 2"},
+	{name: "guarded-rollout", guarded: true, edit: newImage, inFlight: v1alpha1.Deployment, state: "Stable", pods: "0 0 1 1 2 2"},
+}
+
+func (c caught) kind() string {
+	if c.guarded {
+		return "StatefulSet"
+	}
+	return "LiStatefulSet"
 }
 
 func TestReleasedInstallationIsUpgradedWithSetsInEveryState(t *testing.T) {
-	newBin := built(t)
-	eachRelease(t, func(t *testing.T, old releasedSource) { upgradeInEveryState(t, old.dir, newBin) })
-}
-
-func upgradeInEveryState(t *testing.T, old, newBin string) {
-	oldBin := t.TempDir()
-	require.NoError(t, stack.Build(t.Context(), old, oldBin, stack.Operator, stack.ACM))
+	t.Parallel()
+	old, oldBin, newBin := releasedSource(t), releasedBinaries(t), built(t)
 	u := newUpgraded(t)
 	for _, layer := range []string{"crd", "guards", "default"} {
 		u.apply(old, layer)
@@ -77,7 +84,7 @@ func upgradeInEveryState(t *testing.T, old, newBin string) {
 		u.begin(c, marked)
 	}
 	stop()
-	t.Log("\n" + u.kubectl("", "get", "lss,op"))
+	t.Log("\n" + u.kubectl("", "get", "sts,lss,op"))
 
 	before := u.stored()
 	u.apply(u.root, "all")
@@ -88,11 +95,12 @@ func upgradeInEveryState(t *testing.T, old, newBin string) {
 	for _, c := range everyState {
 		u.ends(c, marked[c.name])
 	}
-	t.Log("\n" + u.kubectl("", "get", "lss,op"))
+	t.Log("\n" + u.kubectl("", "get", "sts,lss,op"))
 	made, after := everMade(), u.stored()
 	for _, c := range everyState {
+		t.Logf("%s has had the Pods %s", c.name, made[c.name])
 		require.Equal(t, c.pods, made[c.name], "the Pods that %s has ever had", c.name)
-		key := "LiStatefulSet " + c.name
+		key := c.kind() + " " + c.name
 		require.Empty(t, released.Lost(key, before[key].(map[string]any)["spec"], after[key].(map[string]any)["spec"]))
 	}
 	now := u.claims()
@@ -100,6 +108,22 @@ func upgradeInEveryState(t *testing.T, old, newBin string) {
 		require.Equal(t, uid, now[name], "claim %s", name)
 	}
 }
+
+// The beginnings of the two kinds of set. The arguments are the name and the policy.
+const (
+	liStatefulSetHead = `
+apiVersion: assent.dev/v1alpha1
+kind: LiStatefulSet
+metadata: {name: %[1]s}
+spec:
+  policy: %[2]s`
+	statefulSetHead = `
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: %[1]s, labels: {assent.dev/policy: %[2]s}}
+spec:
+  selector: {matchLabels: {app: %[1]s}}`
+)
 
 // manifests are the sets, their volumes, and for each set five nodes of its own. No two of its pods share a node.
 func manifests() string {
@@ -114,12 +138,11 @@ func manifests() string {
   status: {allocatable: {pods: "10"}, capacity: {pods: "10"}}}
 `, c.name, i)
 		}
-		fmt.Fprintf(&b, `---
-apiVersion: assent.dev/v1alpha1
-kind: LiStatefulSet
-metadata: {name: %[1]s}
-spec:
-  policy: %[2]s
+		head, pvc := liStatefulSetHead, "name: data"
+		if c.guarded {
+			head, pvc = statefulSetHead, "metadata: {name: data}"
+		}
+		fmt.Fprintf(&b, "---"+head+`
   replicas: 3
   template:
     metadata: {labels: {app: %[1]s}}
@@ -127,14 +150,17 @@ spec:
       nodeSelector: {for: %[1]s}
       affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: %[1]s}}}]}}
       containers: [{name: main, image: "app:1", volumeMounts: [{name: data, mountPath: /data}]}]
-  volumeClaimTemplates: [{name: data, spec: {accessModes: [ReadWriteOnce], storageClassName: %[1]s, resources: {requests: {storage: 1Gi}}}}]
-`, c.name, cmp.Or(c.policy, "default"))
+  volumeClaimTemplates: [{%[3]s, spec: {accessModes: [ReadWriteOnce], storageClassName: %[1]s, resources: {requests: {storage: 1Gi}}}}]
+`, c.name, cmp.Or(c.policy, "default"), pvc)
 	}
 	return b.String()
 }
 
 func (u *upgraded) hold(finalizers, taint string) {
 	for _, pod := range u.pods() {
+		if pod.Name == updatedBeforeUpgrade {
+			continue
+		}
 		patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":`+finalizers+`}}`))
 		require.NoError(u, client.IgnoreNotFound(u.Patch(u.Context(), &pod, patch)))
 	}
@@ -143,8 +169,12 @@ func (u *upgraded) hold(finalizers, taint string) {
 
 // begin brings a set into its state.
 func (u *upgraded) begin(c caught, marked map[string]string) {
+	patchType := "merge"
+	if c.guarded {
+		patchType = "strategic" // as kubectl set image does
+	}
 	if c.edit != "" {
-		u.kubectl("", "patch", "lss", c.name, "--type=merge", "-p", `{"spec":{`+c.edit+`}}`)
+		u.kubectl("", "patch", c.kind(), c.name, "--type="+patchType, "-p", `{"spec":{`+c.edit+`}}`)
 	}
 	if c.mark != "" {
 		marked[c.name] = u.kubectl("", "get", "pod", c.name+"-1", "-o", "jsonpath={.spec.nodeName}")
@@ -156,7 +186,8 @@ func (u *upgraded) begin(c caught, marked map[string]string) {
 			return u.is(c.name, c.state)
 		}
 		held := func(p corev1.Pod) bool {
-			return p.Labels[v1alpha1.LabelSet] == c.name && (p.DeletionTimestamp != nil || c.inFlight == v1alpha1.ScaleOut && p.Spec.NodeName == "")
+			return p.Labels[v1alpha1.LabelSet] == c.name && p.Name != updatedBeforeUpgrade &&
+				(p.DeletionTimestamp != nil || c.inFlight == v1alpha1.ScaleOut && p.Spec.NodeName == "")
 		}
 		return slices.ContainsFunc(u.pods(), held) && slices.Contains(u.open(c.name), c.inFlight)
 	})
@@ -177,11 +208,15 @@ func (u *upgraded) ends(c caught, node string) {
 		done := len(u.open(c.name)) == 0 && set.Status.UpdatedReplicas == *set.Spec.Replicas && set.Status.Replicas == *set.Spec.Replicas
 		return u.is(c.name, c.state) && (done || c.state != "Stable")
 	})
+	if c.guarded {
+		u.kubectl("", "rollout", "status", "statefulset", c.name, "--timeout="+wait.Limit.String())
+	}
 }
 
+// set returns an empty LiStatefulSet while a StatefulSet has no stand-in.
 func (u *upgraded) set(name string) *v1alpha1.LiStatefulSet {
 	set := &v1alpha1.LiStatefulSet{}
-	require.NoError(u, u.Get(u.Context(), client.ObjectKey{Namespace: "default", Name: name}, set))
+	require.NoError(u, client.IgnoreNotFound(u.Get(u.Context(), client.ObjectKey{Namespace: "default", Name: name}, set)))
 	return set
 }
 
@@ -225,16 +260,23 @@ func (u *upgraded) claims() map[string]types.UID {
 	return uids
 }
 
-// stored are all objects of the five kinds. The API server leaves out what a kind's schema does not have.
+// stored are the sets, and the objects that the operator has created for them. The API server leaves out what a kind's schema does not have.
 func (u *upgraded) stored() map[string]any {
 	all := map[string]any{}
-	for _, kind := range []string{"LiStatefulSet", "Revision", "PodIndex", "Operation", "StatefulPod"} {
+	for _, kind := range []string{"StatefulSet", "LiStatefulSet", "Revision", "PodIndex", "Operation", "StatefulPod"} {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(kind + "List"))
+		if kind == "StatefulSet" {
+			list.SetAPIVersion("apps/v1")
+		}
 		require.NoError(u, u.List(u.Context(), list))
 		require.NotEmpty(u, list.Items, kind)
 		for _, o := range list.Items {
-			all[kind+" "+o.GetName()] = o.Object
+			key := kind + " " + o.GetName()
+			if kind == "StatefulSet" { // Kubernetes writes the rest at any time
+				o.Object = map[string]any{"spec": o.Object["spec"]}
+			}
+			all[key] = o.Object
 		}
 	}
 	return all

@@ -2,11 +2,7 @@ package scenario
 
 import (
 	"context"
-	"fmt"
 	"time"
-
-	coordinationv1 "k8s.io/api/coordination/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 )
@@ -37,22 +33,5 @@ func (r *Run) returnOfTheACM(ctx context.Context, previousUpdate string) error {
 	}
 	r.resumed.Granted = time.Since(ready)
 	r.rec.Say("-- a step is granted %.1f s after the ACM's return", r.resumed.Granted.Seconds())
-	leases, err := r.LeasesOfACMs(ctx)
-	if err != nil {
-		return err
-	}
-	if leases > 0 {
-		return fmt.Errorf("the ACM keeps %d Leases, want none", leases)
-	}
-	r.rec.Say("-- there is no Lease of an ACM")
-	return r.show(ctx, "get", "leases", "-A")
-}
-
-// LeasesOfACMs counts the Leases that an ACM has written, in all namespaces.
-func (r *Run) LeasesOfACMs(ctx context.Context) (int, error) {
-	leases := &coordinationv1.LeaseList{}
-	if err := r.s.Client.List(ctx, leases, client.MatchingLabels{"app.kubernetes.io/managed-by": "assent-acm"}); err != nil {
-		return 0, fmt.Errorf("listing Leases: %w", err)
-	}
-	return len(leases.Items), nil
+	return nil
 }

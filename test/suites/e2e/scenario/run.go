@@ -36,8 +36,6 @@ type Options struct {
 	Application Application
 	// Released is the program that runs in its released version; empty: none.
 	Released stack.Program
-	// Commit is that released version; empty: the first.
-	Commit string
 	// Programs is a folder in which the operator and the ACM are built already; empty: the run builds them.
 	Programs string
 }
@@ -77,7 +75,7 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	so := stack.Options{Dir: o.Dir, Root: o.Root, Released: o.Released, Commit: o.Commit, Programs: o.Programs, Nodes: o.Nodes, Out: o.Out, Bundles: []string{"default", o.Application.bundle()}}
+	so := stack.Options{Dir: o.Dir, Root: o.Root, Released: o.Released, Programs: o.Programs, Nodes: o.Nodes, Out: o.Out, Bundles: []string{"default", o.Application.bundle()}}
 	if o.Application.Policies != nil {
 		so.Policies = func(bundles string) error { return o.Application.Policies(bundles, addresses.Prefix) }
 	}
@@ -352,11 +350,7 @@ func (r *Run) pause(ctx context.Context, mode v1alpha1.PauseMode) error {
 // PolicyEdit is part (c): the team forbids deployments with kubectl apply, and allows them again.
 func (r *Run) PolicyEdit(ctx context.Context) error {
 	r.rec.Say("== (c) the team edits its policy: no deployments")
-	freeze := r.freezeByPolicy
-	if r.o.Released != "" { // it knows only bundles on disk
-		freeze = r.freeze
-	}
-	thaw, err := freeze(ctx)
+	thaw, err := r.freezeByPolicy(ctx)
 	if err != nil {
 		return err
 	}
