@@ -29,11 +29,6 @@ bench.acm: modules
 			$$2, $$(NF-1), $$(NF-3), ($$(NF-3) >= $$(NF-1) ? "yes" : "**no**"); next } \
 		!/^(goos|goarch|pkg|cpu|PASS|ok)/'
 
-# Writes to the API server a minute with applications at rest: the released ACM and today's (FULL=1: 1,000 of them).
-bench.rest: released-modules controlplane
-	$(call say,writes of the ACM at rest)
-	@$(OFFLINE) go run ./test/bench/cmd/rest --applications=$(call size,100,1000)
-
 # How long one policy evaluation takes at 10, 1,000 and 10,000 pods (BENCH=regexp).
 bench.evaluation: modules
 	$(call say,benchmarks of the evaluation)
