@@ -8,6 +8,7 @@ import (
 	"context"
 	"flag"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -60,33 +61,67 @@ func managerImage(t *testing.T) []byte {
 	return archiveOf(t, layer.Bytes(), []string{cnpgImage}, map[string]any{"WorkingDir": "/"})
 }
 
-// serverImage has this machine's PostgreSQL, and the shell through which initdb, pg_ctl and archive_command start programs.
 func serverImage(t *testing.T) []byte {
+	return archiveOf(t, serverLayer(t), []string{postgresImage}, map[string]any{"Env": []string{"PATH=" + postgresDir + "/bin:/usr/bin:/bin"}})
+}
+
+// serverLayer has this machine's PostgreSQL, and the shell through which initdb, pg_ctl and archive_command start programs.
+func serverLayer(t *testing.T) []byte {
 	binaries := append(filesBelow(t, postgresDir+"/bin"), "/bin/sh", "/usr/bin/locale")
 	// The JIT compiler is optional, and would bring LLVM along.
 	modules := slices.DeleteFunc(filesBelow(t, postgresDir+"/lib"), func(path string) bool {
 		return strings.Contains(path, "llvmjit") || !strings.HasSuffix(path, ".so")
 	})
-	linked := run(t, exec.Command("ldd", slices.Concat(binaries, modules)...))
-	var libraries []string
-	for _, match := range regexp.MustCompile(`(/\S+) \(0x`).FindAllStringSubmatch(linked, -1) {
-		libraries = append(libraries, match[1])
-	}
-	paths := slices.Concat(binaries, modules, libraries, filesBelow(t, "/usr/share/postgresql/"+postgresMajor), filesBelow(t, "/usr/share/zoneinfo/Etc"))
-	slices.Sort(paths)
-
 	var layer bytes.Buffer
 	w := tar.NewWriter(&layer)
-	for _, path := range slices.Compact(paths) {
+	for _, path := range slices.Concat(binaries, modules, filesBelow(t, "/usr/share/postgresql/"+postgresMajor), filesBelow(t, "/usr/share/zoneinfo/Etc")) {
 		addFile(t, w, path[1:], path)
 	}
+	addLibraries(t, w, slices.Concat(binaries, modules))
 	// CloudNativePG runs as user 26, and its local connections are authenticated by that user's name.
 	const passwd = "postgres:x:26:26::/var/lib/postgresql:/bin/sh\n"
 	require.NoError(t, w.WriteHeader(&tar.Header{Name: "etc/passwd", Mode: 0o644, Size: int64(len(passwd))}))
 	_, err := w.Write([]byte(passwd))
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	return archiveOf(t, layer.Bytes(), []string{postgresImage}, map[string]any{"Env": []string{"PATH=" + postgresDir + "/bin:/usr/bin:/bin"}})
+	return layer.Bytes()
+}
+
+// linkedFile matches a line of ldd. Its groups are a library's name, which the loader itself lacks, and the path.
+var linkedFile = regexp.MustCompile(`(?m)^\s*(?:(\S+) => )?(/\S+) \(0x`)
+
+// addLibraries adds the loader, and each library that the files are linked with. The libraries go to /usr/lib: an image has no
+// ld.so.cache, so its loader searches only the default folders, whichever folder this machine has a library in.
+func addLibraries(t *testing.T, w *tar.Writer, files []string) {
+	linked := run(t, exec.Command("ldd", files...))
+	require.NotContains(t, linked, "=> not found")
+	paths := map[string]string{}
+	for _, match := range linkedFile.FindAllStringSubmatch(linked, -1) {
+		name, path := match[1], match[2]
+		if name == "" {
+			paths[path[1:]] = path
+		} else {
+			paths["usr/lib/"+name] = path
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(paths)) {
+		addFile(t, w, name, paths[name])
+	}
+}
+
+// TestServerLayer starts the image's programs in its files alone. It needs no node.
+func TestServerLayer(t *testing.T) {
+	if !*withCNPG {
+		return // only that suite installs PostgreSQL
+	}
+	dir := t.TempDir()
+	unpack := exec.Command("tar", "-x", "-C", dir)
+	unpack.Stdin = bytes.NewReader(serverLayer(t))
+	run(t, unpack)
+	for _, program := range []string{"postgres", "initdb", "pg_ctl", "psql", "pg_basebackup"} {
+		inImage := exec.Command("unshare", "--map-root-user", "--root", dir, "/bin/sh", "-c", postgresDir+"/bin/"+program+" --version")
+		require.Contains(t, run(t, inImage), "(PostgreSQL) "+postgresMajor)
+	}
 }
 
 func filesBelow(t *testing.T, dir string) (paths []string) {

@@ -11,6 +11,7 @@
 //	make test-nodes SUITE=firewall   # kube-router enforces NetworkPolicies that deny by default
 //	make test-nodes SUITE=cloudnative-pg
 //	make test-nodes SUITE=cloudnative-pg TESTFLAGS='-run TestRealNodes/upgrade'
+//	make test-nodes SUITE=cloudnative-pg TESTFLAGS='-run TestServerLayer' # PostgreSQL starts in its image; needs no node
 //	make try-charts CHARTS=folder
 //
 // No acknowledged write may be lost, and no member on a sound node may go while another is down. A member is down while its Pod is
