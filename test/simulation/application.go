@@ -238,9 +238,9 @@ func (a *application) publish() {
 func (a *application) kubernetes() inprocess.Changes {
 	now := a.w.Clock.Now()
 	rows, have := map[string]*inprocess.Pod{}, map[string]bool{}
-	for _, o := range a.pods.All() {
-		pod, ok := o.(*corev1.Pod)
-		if !ok || pod.Labels[v1alpha1.LabelSet] == "" || !a.has(pod) {
+	for _, o := range a.pods.Objects(podKind) {
+		pod := o.(*corev1.Pod)
+		if pod.Labels[v1alpha1.LabelSet] == "" || !a.has(pod) {
 			continue
 		}
 		have[pod.Name] = true

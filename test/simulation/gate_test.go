@@ -32,9 +32,8 @@ var withSoak = sync.OnceValues(func() (*inprocess.ACM, error) {
 			return err
 		}
 		text = bytes.Replace(text, []byte(`"restart": true,`), []byte(`"restart": true, "pace": {"soak_seconds": 40},`), 1)
-		// The bundle's tests expect no pause, and loading etcd would take seconds.
-		tests := filepath.Join(dir, "default", "policy_test.rego")
-		return errors.Join(os.Remove(tests), os.RemoveAll(filepath.Join(dir, "etcd")), os.WriteFile(file, text, 0o600))
+		// These worlds do not need the bundle etcd.
+		return errors.Join(os.RemoveAll(filepath.Join(dir, "etcd")), os.WriteFile(file, text, 0o600))
 	})
 })
 

@@ -119,8 +119,7 @@ func TestALeaderThatWasReplacedAsksNothing(t *testing.T) {
 
 func TestThePaceHoldsOverRestartsOfBothThoughThePodsThatWentAreGone(t *testing.T) {
 	dir, ctx := t.TempDir(), t.Context()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "default"), os.DirFS("../../bundles/default")))
-	require.NoError(t, os.Remove(filepath.Join(dir, "default", "policy_test.rego")))
+	require.NoError(t, copyBundle(dir, "default"))
 	const config = `{"apps": {"default": {"config": {"checks": {"operations": {"types": ["scale-out", "scale-in"]}, "pace": {"max_per_hour": 2}}}}}}`
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "default", "data.json"), []byte(config), 0o600))
 	clock, hooks := clocktesting.NewFakeClock(epoch), &acmHooks{}

@@ -23,7 +23,7 @@ func (w *World) refused(name string) string {
 
 func TestAPolicyThatIsRefusedWhileNothingIsOpenIsReadOnEverySet(t *testing.T) {
 	dir, ctx := t.TempDir(), t.Context()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "default"), os.DirFS("../../bundles/default")))
+	require.NoError(t, copyBundle(dir, "default"))
 	clock, hooks := clocktesting.NewFakeClock(epoch), &acmHooks{}
 	acm, err := inprocess.New(ctx, inprocess.Options{Bundles: dir, Clock: clock, Notify: hooks.notify, Refresh: hooks.refresh})
 	require.NoError(t, err)

@@ -3,17 +3,21 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/require"
 	clocktesting "k8s.io/utils/clock/testing"
+	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"assent.dev/assent/acm/inprocess"
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -28,6 +32,7 @@ const (
 // TestMain trades memory for time: the worlds are small and make much garbage.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
+	ctrllog.SetLogger(logr.Discard())
 	os.Exit(m.Run())
 }
 
@@ -42,7 +47,7 @@ func loadBundles(edit func(dir string) error) (*inprocess.ACM, error) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // the system clears its folder for such things in any case
 	for _, name := range []string{"default", "etcd"} {
-		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join("../../bundles", name))); err != nil {
+		if err := copyBundle(dir, name); err != nil {
 			return nil, err
 		}
 	}
@@ -53,6 +58,19 @@ func loadBundles(edit func(dir string) error) (*inprocess.ACM, error) {
 	}
 	return inprocess.New(context.Background(), inprocess.Options{
 		Bundles: dir, Clock: clocktesting.NewFakeClock(epoch), EvaluationBudget: time.Minute,
+	})
+}
+
+// copyBundle copies a shipped bundle into the folder, without its tests. A load would run them, and package bundles does that already.
+func copyBundle(dir, name string) error {
+	if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join("../../bundles", name))); err != nil {
+		return err
+	}
+	return filepath.WalkDir(filepath.Join(dir, name), func(path string, _ fs.DirEntry, err error) error {
+		if err == nil && strings.HasSuffix(path, "_test.rego") {
+			return os.Remove(path)
+		}
+		return err
 	})
 }
 

@@ -123,13 +123,18 @@ func (s *storage) possible(ctx context.Context) (actions []func()) {
 		}
 	}
 	for _, pod := range pods {
-		m := s.w.app.members[pod.Name]
-		hasCopied := m != nil && m.up && m.uid == pod.UID && s.w.Clock.Since(m.caughtUp) > copyTakes
-		if hasCopied && !s.stuck && !s.hasData(pod.Name) {
+		if s.hasJustCopied(pod) {
 			actions = append(actions, func() { s.fill(pod) })
 		}
 	}
 	return actions
+}
+
+// hasJustCopied reports whether an empty member has been up for long enough to have the data.
+func (s *storage) hasJustCopied(pod *corev1.Pod) bool {
+	m := s.w.app.members[pod.Name]
+	hasCopied := m != nil && m.up && m.uid == pod.UID && s.w.Clock.Since(m.caughtUp) > copyTakes
+	return hasCopied && !s.stuck && !s.hasData(pod.Name)
 }
 
 func (s *storage) fill(pod *corev1.Pod) {

@@ -18,6 +18,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
+
+	"assent.dev/assent/operator/api/v1alpha1"
 )
 
 // Client returns a client whose writes carry the actor's name. Its reads are live.
@@ -300,7 +302,7 @@ func fill(list client.ObjectList, objects []client.Object, opts []client.ListOpt
 	if o.FieldSelector != nil && !o.FieldSelector.Empty() {
 		return apierrors.NewBadRequest("the simulated API server knows no field selectors")
 	}
-	items := make([]runtime.Object, 0, len(objects))
+	selected := make([]client.Object, 0, len(objects))
 	for _, obj := range objects {
 		if o.Namespace != "" && obj.GetNamespace() != o.Namespace {
 			continue
@@ -308,12 +310,40 @@ func fill(list client.ObjectList, objects []client.Object, opts []client.ListOpt
 		if o.LabelSelector != nil && !o.LabelSelector.Matches(labelSet(obj.GetLabels())) {
 			continue
 		}
-		items = append(items, obj.DeepCopyObject())
+		selected = append(selected, obj)
 	}
-	if err := meta.SetList(list, items); err != nil {
-		return fmt.Errorf("filling %T: %w", list, err)
+	return setCopies(list, selected)
+}
+
+// setCopies makes deep copies of the objects the list's items. meta.SetList copies each once more, so the frequent kinds do without it.
+func setCopies(list client.ObjectList, objects []client.Object) error {
+	switch list := list.(type) {
+	case *corev1.PodList:
+		list.Items = copies[corev1.Pod](objects)
+	case *corev1.NodeList:
+		list.Items = copies[corev1.Node](objects)
+	case *corev1.PersistentVolumeClaimList:
+		list.Items = copies[corev1.PersistentVolumeClaim](objects)
+	case *v1alpha1.StatefulPodList:
+		list.Items = copies[v1alpha1.StatefulPod](objects)
+	case *v1alpha1.LiStatefulSetList:
+		list.Items = copies[v1alpha1.LiStatefulSet](objects)
+	default:
+		items := make([]runtime.Object, len(objects))
+		for i, obj := range objects {
+			items[i] = obj.DeepCopyObject()
+		}
+		return meta.SetList(list, items)
 	}
 	return nil
+}
+
+func copies[T any](objects []client.Object) []T {
+	items := make([]T, len(objects))
+	for i, obj := range objects {
+		obj.(interface{ DeepCopyInto(*T) }).DeepCopyInto(&items[i])
+	}
+	return items
 }
 
 type labelSet map[string]string

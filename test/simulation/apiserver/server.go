@@ -189,7 +189,7 @@ func (s *Server) create(actor string, obj client.Object, dry bool) error {
 	created.SetGeneration(1)
 	created.SetCreationTimestamp(metav1.NewTime(s.clock.Now().Truncate(time.Second)))
 	if i.gvk.Group == "assent.dev" {
-		if created, err = withStatusOf(created, nil); err != nil {
+		if created, err = decodedWithoutStatus(created); err != nil {
 			return err
 		}
 	}
@@ -212,13 +212,11 @@ func (s *Server) update(actor string, obj client.Object, status bool) error {
 	if rv := obj.GetResourceVersion(); rv != "" && rv != old.GetResourceVersion() {
 		return apierrors.NewConflict(resource(i.gvk), i.key.Name, errors.New("the object has been modified; apply your changes to the latest version and try again"))
 	}
-	verb, next := Update, obj
+	verb, merge := Update, withStoredStatus
 	if status {
-		verb = Status
-		next, err = withStatusOf(old, obj)
-	} else {
-		next, err = withStatusOf(obj, old)
+		verb, merge = Status, withSentStatus
 	}
+	next, err := merge(obj, old)
 	if err != nil {
 		return err
 	}
@@ -410,26 +408,43 @@ func keepServerFields(next, old client.Object) {
 	next.SetResourceVersion(old.GetResourceVersion())
 }
 
-// withStatusOf returns a copy of obj with the status of other, or with none, as they come out of JSON.
-func withStatusOf(obj, other client.Object) (client.Object, error) {
-	out, err := decoded(obj)
-	if err != nil {
-		return nil, err
+// statusOf returns the object's field Status, which is not valid if it has none.
+func statusOf(obj client.Object) reflect.Value {
+	return reflect.ValueOf(obj).Elem().FieldByName("Status")
+}
+
+// shallowCopy shares maps and slices with obj. Stored objects never change, so they may share these.
+func shallowCopy(obj client.Object) client.Object {
+	out := reflect.New(reflect.TypeOf(obj).Elem())
+	out.Elem().Set(reflect.ValueOf(obj).Elem())
+	return out.Interface().(client.Object)
+}
+
+// decodedWithoutStatus returns a copy of the object as it comes out of JSON, with an empty status.
+func decodedWithoutStatus(sent client.Object) (client.Object, error) {
+	sent = shallowCopy(sent)
+	if status := statusOf(sent); status.IsValid() {
+		status.SetZero()
 	}
-	status := reflect.ValueOf(out).Elem().FieldByName("Status")
-	if !status.IsValid() {
-		return out, nil
+	out := reflect.New(reflect.TypeOf(sent).Elem()).Interface().(client.Object)
+	return out, overTheWire(sent, out)
+}
+
+// withStoredStatus returns what an update stores: the object that was sent, with the stored status.
+func withStoredStatus(sent, stored client.Object) (client.Object, error) {
+	out, err := decodedWithoutStatus(sent)
+	if status := statusOf(out); status.IsValid() {
+		status.Set(statusOf(stored))
 	}
+	return out, err
+}
+
+// withSentStatus returns what a write of the status stores: the stored object, with the status that was sent.
+func withSentStatus(sent, stored client.Object) (client.Object, error) {
+	out := shallowCopy(stored)
+	status := statusOf(out)
 	status.SetZero()
-	if other == nil {
-		return out, nil
-	}
-	from, err := decoded(other)
-	if err != nil {
-		return nil, err
-	}
-	status.Set(reflect.ValueOf(from).Elem().FieldByName("Status"))
-	return out, nil
+	return out, overTheWire(statusOf(sent).Addr().Interface(), status.Addr().Interface())
 }
 
 // equal compares two objects of one type, whole and without status and metadata.
@@ -438,7 +453,9 @@ func equal(a, b client.Object) (whole, spec bool) {
 	whole, spec = true, true
 	for i := range x.NumField() {
 		name := x.Type().Field(i).Name
-		if name == "TypeMeta" || equality.Semantic.DeepEqual(x.Field(i).Interface(), y.Field(i).Interface()) {
+		left, right := x.Field(i).Addr().Interface(), y.Field(i).Addr().Interface()
+		// reflect.DeepEqual is quick for the half that the two objects share.
+		if name == "TypeMeta" || reflect.DeepEqual(left, right) || equality.Semantic.DeepEqual(left, right) {
 			continue
 		}
 		whole = false
@@ -447,17 +464,16 @@ func equal(a, b client.Object) (whole, spec bool) {
 	return whole, spec
 }
 
-// decoded is what an object becomes on its way over the wire.
-func decoded(obj client.Object) (client.Object, error) {
-	raw, err := json.Marshal(obj)
+// overTheWire encodes a value as JSON, and decodes that into out.
+func overTheWire(value, out any) error {
+	raw, err := json.Marshal(value)
 	if err != nil {
-		return nil, fmt.Errorf("encoding %T: %w", obj, err)
+		return fmt.Errorf("encoding %T: %w", value, err)
 	}
-	out := reflect.New(reflect.TypeOf(obj).Elem()).Interface().(client.Object)
 	if err := json.Unmarshal(raw, out); err != nil {
-		return nil, fmt.Errorf("decoding %T: %w", obj, err)
+		return fmt.Errorf("decoding %T: %w", value, err)
 	}
-	return out, nil
+	return nil
 }
 
 // typed is a copy of the object as the server stores it, also if it came unstructured.
