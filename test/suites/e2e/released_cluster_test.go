@@ -53,7 +53,7 @@ func newUpgraded(t *testing.T) *upgraded {
 	u := &upgraded{T: t, WithWatch: c, cp: cp, root: root, began: began}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log("\n" + u.kubectl("", "get", "sts,lss,op,spod,pods,pvc", "-o", "wide"))
+			t.Log("\n" + u.kubectl("get", "sts,lss,op,spod,pods,pvc", "-o", "wide"))
 		}
 	})
 	u.webhooks, u.acmAddr = u.address(), u.address()
@@ -66,12 +66,11 @@ func (u *upgraded) address() string {
 	return address
 }
 
-func (u *upgraded) kubectl(input string, args ...string) string {
+func (u *upgraded) kubectl(args ...string) string {
 	u.Helper()
 	path, err := u.cp.Binary("kubectl")
 	require.NoError(u, err)
 	cmd := exec.Command(path, append([]string{"--kubeconfig", u.cp.Kubeconfig()}, args...)...) // it also runs after the test's context has ended
-	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	require.NoError(u, err, "kubectl %v: %s", args, out)
 	return string(out)
@@ -97,9 +96,9 @@ func (u *upgraded) apply(source, layer string) {
 	text, err := yaml.Marshal(map[string]any{"resources": []string{base}, "patches": patches})
 	require.NoError(u, err)
 	require.NoError(u, os.WriteFile(filepath.Join(overlay, "kustomization.yaml"), text, 0o600))
-	u.kubectl("", "apply", "--server-side", "-k", overlay)
+	u.kubectl("apply", "--server-side", "-k", overlay)
 	if layer == "crd" || layer == "all" {
-		u.kubectl("", "wait", "--for=condition=Established", "--timeout=3m", "crd", "--all")
+		u.kubectl("wait", "--for=condition=Established", "--timeout=3m", "crd", "--all")
 	}
 }
 

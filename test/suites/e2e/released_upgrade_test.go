@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/harness/released"
@@ -70,11 +72,12 @@ func TestReleasedInstallationIsUpgradedWithSetsInEveryState(t *testing.T) {
 	t.Parallel()
 	old, oldBin, newBin := releasedSource(t), releasedBinaries(t), built(t)
 	u := newUpgraded(t)
+	u.create(nodeManifests())
 	for _, layer := range []string{"crd", "guards", "default"} {
 		u.apply(old, layer)
 	}
 	stop, everMade := u.programs(old, oldBin), u.watchPods()
-	u.kubectl(manifests(), "create", "-f", "-")
+	u.create(setManifests())
 	for _, c := range everyState {
 		u.until(c.name+" is up", func() bool { return u.is(c.name, "Stable") && u.set(c.name).Status.AvailableReplicas == 3 })
 	}
@@ -84,7 +87,7 @@ func TestReleasedInstallationIsUpgradedWithSetsInEveryState(t *testing.T) {
 		u.begin(c, marked)
 	}
 	stop()
-	t.Log("\n" + u.kubectl("", "get", "sts,lss,op"))
+	t.Log("\n" + u.kubectl("get", "sts,lss,op"))
 
 	before := u.stored()
 	u.apply(u.root, "all")
@@ -95,7 +98,7 @@ func TestReleasedInstallationIsUpgradedWithSetsInEveryState(t *testing.T) {
 	for _, c := range everyState {
 		u.ends(c, marked[c.name])
 	}
-	t.Log("\n" + u.kubectl("", "get", "sts,lss,op"))
+	t.Log("\n" + u.kubectl("get", "sts,lss,op"))
 	made, after := everMade(), u.stored()
 	for _, c := range everyState {
 		t.Logf("%s has had the Pods %s", c.name, made[c.name])
@@ -125,8 +128,8 @@ spec:
   selector: {matchLabels: {app: %[1]s}}`
 )
 
-// manifests are the sets, their volumes, and for each set five nodes of its own. No two of its pods share a node.
-func manifests() string {
+// nodeManifests are five nodes and five volumes for each set.
+func nodeManifests() string {
 	var b strings.Builder
 	for _, c := range everyState {
 		for i := range 5 {
@@ -138,6 +141,14 @@ func manifests() string {
   status: {allocatable: {pods: "10"}, capacity: {pods: "10"}}}
 `, c.name, i)
 		}
+	}
+	return b.String()
+}
+
+// setManifests are the sets. No two pods share a node.
+func setManifests() string {
+	var b strings.Builder
+	for _, c := range everyState {
 		head, pvc := liStatefulSetHead, "name: data"
 		if c.guarded {
 			head, pvc = statefulSetHead, "metadata: {name: data}"
@@ -156,6 +167,19 @@ func manifests() string {
 	return b.String()
 }
 
+// create creates the objects of YAML documents, all at once.
+func (u *upgraded) create(documents string) {
+	var all errgroup.Group
+	for _, text := range strings.Split(documents, "---\n")[1:] {
+		o := &unstructured.Unstructured{}
+		require.NoError(u, yaml.Unmarshal([]byte(text), o))
+		all.Go(func() error {
+			return client.NewNamespacedClient(u, "default").Create(u.Context(), o, client.FieldValidation("Strict"))
+		})
+	}
+	require.NoError(u, all.Wait())
+}
+
 func (u *upgraded) hold(finalizers, taint string) {
 	for _, pod := range u.pods() {
 		if pod.Name == updatedBeforeUpgrade {
@@ -164,7 +188,7 @@ func (u *upgraded) hold(finalizers, taint string) {
 		patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":`+finalizers+`}}`))
 		require.NoError(u, client.IgnoreNotFound(u.Patch(u.Context(), &pod, patch)))
 	}
-	u.kubectl("", "taint", "nodes", "-l", "for=out", taint)
+	u.kubectl("taint", "nodes", "-l", "for=out", taint)
 }
 
 // begin brings a set into its state.
@@ -174,12 +198,12 @@ func (u *upgraded) begin(c caught, marked map[string]string) {
 		patchType = "strategic" // as kubectl set image does
 	}
 	if c.edit != "" {
-		u.kubectl("", "patch", c.kind(), c.name, "--type="+patchType, "-p", `{"spec":{`+c.edit+`}}`)
+		u.kubectl("patch", c.kind(), c.name, "--type="+patchType, "-p", `{"spec":{`+c.edit+`}}`)
 	}
 	if c.mark != "" {
-		marked[c.name] = u.kubectl("", "get", "pod", c.name+"-1", "-o", "jsonpath={.spec.nodeName}")
-		u.kubectl("", "cordon", marked[c.name])
-		u.kubectl("", "annotate", "node", marked[c.name], v1alpha1.AnnotationMaintenance+"="+c.mark)
+		marked[c.name] = u.kubectl("get", "pod", c.name+"-1", "-o", "jsonpath={.spec.nodeName}")
+		u.kubectl("cordon", marked[c.name])
+		u.kubectl("annotate", "node", marked[c.name], v1alpha1.AnnotationMaintenance+"="+c.mark)
 	}
 	u.until(c.name+" is in its state", func() bool {
 		if c.inFlight == "" {
@@ -201,7 +225,7 @@ func (u *upgraded) ends(c caught, node string) {
 			require.NoError(u, u.Get(u.Context(), client.ObjectKey{Name: node}, n))
 			return strings.Contains(n.Annotations["assent.dev/maintenance-status"], "Clear")
 		})
-		u.kubectl("", "annotate", "node", node, v1alpha1.AnnotationMaintenance+"-")
+		u.kubectl("annotate", "node", node, v1alpha1.AnnotationMaintenance+"-")
 	}
 	u.until(c.name+" is "+c.state, func() bool {
 		set := u.set(c.name)
@@ -209,7 +233,7 @@ func (u *upgraded) ends(c caught, node string) {
 		return u.is(c.name, c.state) && (done || c.state != "Stable")
 	})
 	if c.guarded {
-		u.kubectl("", "rollout", "status", "statefulset", c.name, "--timeout="+wait.Limit.String())
+		u.kubectl("rollout", "status", "statefulset", c.name, "--timeout="+wait.Limit.String())
 	}
 }
 
