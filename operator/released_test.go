@@ -11,12 +11,10 @@ import (
 
 func TestEveryReleasedFlagIsStillTaken(t *testing.T) {
 	cmd, _ := newCommand()
-	missing, err := released.Missing("operator-flags", released.Flags(func(args ...string) string {
+	released.RequireKept(t, "operator-flags", released.Flags(func(args ...string) string {
 		sub, _, err := cmd.Find(args)
 		require.NoError(t, err)
 		// The help of 0.1.0 has another name for the same values, as TestNamespaceFlag shows.
 		return strings.Replace(sub.UsageString(), "--namespace strings", "--namespace string", 1)
 	}))
-	require.NoError(t, err)
-	require.Empty(t, missing)
 }

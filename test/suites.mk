@@ -92,21 +92,21 @@ test.soak: integration-tools modules
 # It keeps all cores busy for minutes, so it runs before the tests that wait for an API server.
 EXHAUSTIVE := ./acm/internal/policies/exhaustive
 
-test-integration.default: integration-tools released-modules controlplane
+test-integration.default: integration-tools controlplane
 	$(call say,integration tests)
 	@$(if $(PACKAGES),,$(GOTEST) -tier integration $(EXHAUSTIVE) -- -timeout 30m $(TESTFLAGS))
 	@$(GOTEST_SHARING) -tier integration $(or $(PACKAGES),$(filter-out $(EXHAUSTIVE),$(PRODUCT_PACKAGES))) -- $(SIDE_BY_SIDE) -timeout 75m $(TESTFLAGS)
 
-# An installation of the last released commit is upgraded, with sets in every state.
+# An installation of the last release is upgraded, with sets in every state.
 test-integration.upgrade: released-modules controlplane
-	$(call say,the upgrade from the last released commit)
-	@$(GOTEST) -tier released ./test/suites/e2e -- -timeout 30m -run '^TestReleased(Installation|ACMPasses|Bundles)' $(TESTFLAGS)
+	$(call say,the upgrade from the last release)
+	@$(GOTEST) -tier released ./test/suites/e2e -- -timeout 30m -run '^TestReleased(Installation|Bundles)' $(TESTFLAGS)
 
-# The same from each released commit, and each released binary with today's other one on a real etcd. Then the move from each size to the next.
-test-integration.released: export ASSENT_RELEASES = all
+# The stored objects of all earlier commits, after each write. Each binary of the last release with today's other one, on a real etcd.
+# Then the move from each size to the next.
 test-integration.released: released-modules controlplane
 	$(call say,the released binaries with those of today)
-	@$(GOTEST) -tier integration ./test/simulation -- -timeout 30m -run '^TestTodaysOperatorFinishes' $(TESTFLAGS)
+	@ASSENT_MISFORTUNES=all $(GOTEST) -tier integration ./test/simulation -- -timeout 30m -run '^TestTodaysOperatorFinishes' $(TESTFLAGS)
 	@$(OFFLINE) go test -tags released -parallel 2 -count=1 -timeout 45m -run '^TestReleased' $(TESTFLAGS) ./test/suites/e2e
 	@$(OFFLINE) go test -tags integration,released -count=1 -timeout 15m -run '^TestResize$$' $(TESTFLAGS) ./test/suites/install
 

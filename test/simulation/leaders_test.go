@@ -119,16 +119,14 @@ func TestALeaderThatWasReplacedAsksNothing(t *testing.T) {
 
 func TestThePaceHoldsOverRestartsOfBothThoughThePodsThatWentAreGone(t *testing.T) {
 	dir, ctx := t.TempDir(), t.Context()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "default"), os.DirFS("../../bundles/default")))
-	require.NoError(t, os.Remove(filepath.Join(dir, "default", "policy_test.rego")))
+	require.NoError(t, copyBundle(dir, "default"))
 	const config = `{"apps": {"default": {"config": {"checks": {"operations": {"types": ["scale-out", "scale-in"]}, "pace": {"max_per_hour": 2}}}}}}`
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "default", "data.json"), []byte(config), 0o600))
 	clock, hooks := clocktesting.NewFakeClock(epoch), &acmHooks{}
 	acm, err := inprocess.New(ctx, inprocess.Options{Bundles: dir, Clock: clock, Notify: hooks.notify, Refresh: hooks.refresh, EvaluationBudget: time.Minute})
 	require.NoError(t, err)
 	require.Empty(t, acm.Problems())
-	w, err := newWorld(1, "default", acm, clock, hooks)
-	require.NoError(t, err)
+	w := newWorld(1, "default", acm, clock, hooks)
 	w.create(ctx, 5, "v1")
 	w.settle(ctx, t, patience)
 	w.scale(ctx, 3)

@@ -23,13 +23,12 @@ func (w *World) refused(name string) string {
 
 func TestAPolicyThatIsRefusedWhileNothingIsOpenIsReadOnEverySet(t *testing.T) {
 	dir, ctx := t.TempDir(), t.Context()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "default"), os.DirFS("../../bundles/default")))
+	require.NoError(t, copyBundle(dir, "default"))
 	clock, hooks := clocktesting.NewFakeClock(epoch), &acmHooks{}
 	acm, err := inprocess.New(ctx, inprocess.Options{Bundles: dir, Clock: clock, Notify: hooks.notify, Refresh: hooks.refresh})
 	require.NoError(t, err)
 	require.Empty(t, acm.Problems())
-	w, err := newWorld(1, "default", acm, clock, hooks)
-	require.NoError(t, err)
+	w := newWorld(1, "default", acm, clock, hooks)
 	w.createSet(ctx, setName, 2, "v1", nil)
 	w.createSet(ctx, "log", 1, "v1", nil)
 	w.settle(ctx, t, patience)
