@@ -173,7 +173,7 @@ func (p *replay) acceptsConnections(pod string) bool {
 // A pod's own answer comes before one for all pods. A request without an answer is added to missing.
 func (p *replay) answerRequest(address *url.URL, requestBody []byte, _ func() (int, []byte, error)) (int, []byte, error) {
 	pod := p.podNameByIP[address.Hostname()]
-	path := normalizeURL(address.RequestURI())
+	path := p.recordedPathFor(normalizeURL(address.RequestURI()))
 	fill := strings.NewReplacer("{namespace}", p.Namespace, "{application}", p.Application, "{pod}", pod).Replace
 	fits := func(answerPod string, anyPort, exactBody bool) func(Answer) bool {
 		return func(a Answer) bool {
@@ -183,7 +183,7 @@ func (p *replay) answerRequest(address *url.URL, requestBody []byte, _ func() (i
 			if pod == "" {
 				return normalizeURL(fill(a.URL)) == normalizeURL(address.String())
 			}
-			return a.Pod == answerPod && normalizeURL(fill(a.Path)) == path && (anyPort || strconv.Itoa(a.Port) == address.Port())
+			return a.Pod == answerPod && answersPath(normalizeURL(fill(a.Path)), path) && (anyPort || strconv.Itoa(a.Port) == address.Port())
 		}
 	}
 	// A pod's own port may have come from an annotation, so a port only chooses between two answers.
