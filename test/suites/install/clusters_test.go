@@ -23,6 +23,7 @@ import (
 
 const (
 	// maxClusters tests run side by side, each on a cluster of its own. One alone leaves a third of two cores idle.
+	// The two tests with the most stories do not call t.Parallel. So they run first, while other packages use those cores.
 	maxClusters = 3
 	// maxStories run at once on all clusters together.
 	maxStories = 8

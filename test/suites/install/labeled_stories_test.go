@@ -10,7 +10,6 @@ import (
 // TestLabeledStories takes sets through rollouts, scale-ins and drains. The stories share one cluster, each in a namespace of its own.
 // Most run under the size guard, with a list of namespaces. The installation then grows to the size full for the others.
 func TestLabeledStories(t *testing.T) {
-	t.Parallel()
 	options := planeOptions()
 	options.KwokStages = someOnLoopback
 	stories := maps.Clone(labeledStories)

@@ -26,7 +26,6 @@ import (
 
 // The stock kubectl with the plugin on its PATH, and operator and ACM under their own accounts.
 func TestKubectlAssent(t *testing.T) {
-	t.Parallel()
 	o := newOffice(t)
 	stories := map[string]func(*onCall){
 		"the manuals' commands run":            followsThePluginsManuals,
