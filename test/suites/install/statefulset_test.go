@@ -270,7 +270,11 @@ func (r reader) losesARestartMark() {
 		restarted := r.identities()
 		require.NotEqual(r, first["pod db-0"], restarted["pod db-0"])
 		r.writes("replicas: 3", fmt.Sprint("replicas: ", n+2))
-		r.sh("kubectl replace -f db.yaml")
+		// kubectl reads the resourceVersion first, and does not retry if the operator writes a status in between.
+		said := wait.Value(r.T, "a replace without a conflict", r.outcome("kubectl replace -f db.yaml"), func(out string) bool {
+			return !strings.Contains(out, "(Conflict)")
+		})
+		require.NotContains(r, said, failedMark)
 		r.rests("db", int32(n+2))
 		require.Subset(r, r.identities(), restarted)
 	}
