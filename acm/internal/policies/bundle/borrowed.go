@@ -120,7 +120,7 @@ func publicHelpers(policy string) []string {
 // yieldsToVariable reports whether a Policy's variable takes precedence over the helper. It is false for a bundle that is not listed.
 func yieldsToVariable(policy, name string) bool {
 	public := publicHelpers(policy)
-	return public != nil && !slices.Contains(public, name+"*")
+	return public != nil && !slices.Contains(public, name+"*") && !oldNamePrecedesVariable(policy, name)
 }
 
 // isPrivateHelper reports whether the shipped bundle of that name has the helper, and does not offer it to Policies.

@@ -39,6 +39,9 @@ func (l *Loaded) Extended(e Extension) (*Content, error) {
 			c.Files[path.Join(l.Content.Name, rel)] = raw
 		}
 	}
+	if renamed := l.Content.renamedHelpers(l.Bundle.Manifest.Policy, e.Rego+"\n"+e.Tests); renamed != nil {
+		c.Files[path.Join(l.Content.Name, renamedHelpersFile)] = renamed
+	}
 	if e.Rego != "" {
 		c.Files[inlineRules] = []byte(e.Rego)
 	}

@@ -14,8 +14,9 @@ import (
 
 // joinedHelper is a rule of a Policy that extends a helper of the bundle.
 type joinedHelper struct {
-	name string
-	own  []*ast.Rule
+	// name is the team's name for it, and successor the bundle's. They differ if the bundle has renamed the helper.
+	name, successor string
+	own             []*ast.Rule
 	// outputs are the bundle's outputs that depend on the helper.
 	outputs []string
 }
@@ -29,13 +30,13 @@ func (b *Bundle) joinedHelpers(extended map[string][]*ast.Rule) (joined []joined
 		if read[name] || extended[name] == nil || isPrivateHelper(b.Manifest.Policy, name) {
 			continue
 		}
-		h := joinedHelper{name: name, own: own[name]}
-		if formOf(own[name][0]) != formOf(extended[name][0]) {
+		h := joinedHelper{name: name, successor: successorOf(extended[name][0]), own: own[name]}
+		if formOf(own[name][0]) != formOf(extended[h.successor][0]) {
 			continue // Rego cannot compile the two as one rule.
 		}
 		readByHelper := namesReachedFrom(own, root, name)
 		for _, output := range []string{"deny", "defer", "approve"} {
-			if namesReachedFrom(extended, root, output)[name] && !readByHelper[output] { // Rego allows no recursion.
+			if namesReachedFrom(extended, root, output)[h.successor] && !readByHelper[output] { // Rego allows no recursion.
 				h.outputs = append(h.outputs, output)
 			}
 		}
@@ -137,7 +138,7 @@ func joinedOutput(root ast.Ref, output string, joined []joinedHelper) (rules []s
 		name := "_" + output + "_with_" + h.name
 		condition, replacement := h.replacement(root.String(), from)
 		rules = append(rules, fmt.Sprintf("%s := _result if { %s; _result := %s with %s.%s as %s } else := %[3]s",
-			name, condition, result, from, h.name, replacement))
+			name, condition, result, from, h.successor, replacement))
 		result = name
 	}
 	return rules, result
@@ -146,7 +147,7 @@ func joinedOutput(root ast.Ref, output string, joined []joinedHelper) (rules []s
 // replacement returns what takes the place of the bundle's helper, and the condition under which the team's rule changes anything.
 func (h joinedHelper) replacement(root, from string) (condition, replacement string) {
 	own := root + "." + h.name
-	original := from + "." + h.name
+	original := from + "." + h.successor
 	form := formOf(h.own[0])
 	switch {
 	case form.arguments > 0:
@@ -175,8 +176,8 @@ func (h joinedHelper) function(root ast.Ref) string {
 		return ""
 	}
 	arguments := argumentList(len(h.own[0].Head.Args))
-	return fmt.Sprintf("_joined_%s%s := _joined if { _joined := %s.%[1]s%[2]s%[4]s } else := %[3]s.%[5]s.%[1]s%[2]s",
-		h.name, arguments, root, h.unlessDefault(), extendedPackage)
+	return fmt.Sprintf("_joined_%s%s := _joined if { _joined := %s.%[1]s%[2]s%[4]s } else := %[3]s.%[5]s.%[6]s%[2]s",
+		h.name, arguments, root, h.unlessDefault(), extendedPackage, h.successor)
 }
 
 // argumentList returns "(_argument1, _argument2)" for 2, and "" for 0.

@@ -211,6 +211,9 @@ func TestTeamNames(t *testing.T) {
 		"a variable has the name of a later helper": {"vault", holdIf + `{ remaining_voters = input.operation.pod; remaining_voters == "db-1" }`},
 		"a rule reads the bundle's helpers":         {"etcd", holdIf + `{ member_list_is_known; index_of(member_entries[0].name) == 1 }`},
 		"a rule names a helper in full":             {"etcd", "package apps.etcd\n" + holdIf + `data.apps.etcd.index_of(input.operation.pod) == 1`},
+		"a variable has a later helper's old name":  {"vault", holdIf + `{ other_votes = input.operation.pod; other_votes == "db-1" }`},
+		"a rule reads helpers by their old names":   {"etcd", holdIf + `{ list_known; index_of(registrations[0].name) == 1 }`},
+		"a helper's old name is a key":              {"elasticsearch", holdIf + `{ {"db-1": true}[name]; name != "" }`},
 		"a helper is a key":                         {"elasticsearch", holdIf + `{ {true: "db-1", false: "db-2"}[holds_data] == input.operation.pod; is_boolean(holds_data) }`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,6 +19,7 @@ func TestRuleWithHelpersName(t *testing.T) {
 	for name, c := range map[string]struct{ bundle, rego, code string }{
 		"a value":                     {"mongodb", `running_backup := "a Job"` + busy, "mongodb.backup"},
 		"a set":                       {"mongodb", minority, "team.few"},
+		"a stored Policy's old name":  {"mongodb", `backup := "a Job"` + busy, "mongodb.backup"},
 		"two helpers":                 {"mongodb", `running_backup := "a Job" if false` + "\n" + minority, "team.few"},
 		"a variable of the same name": {"mongodb", `running_backup := "a Job"` + busy + `warn contains r if { some running_backup in []; r := running_backup }`, "mongodb.backup"},
 		"a rule that reads an output": {"mongodb", `running_backup := "a Job" if { count(deny) == 0; input.application.namespace == "busy" }`, "mongodb.backup"},
