@@ -118,7 +118,7 @@ func readLog(in io.Reader, file string, each func(*decisionlog.Record) error) (b
 		broken = fmt.Errorf("%s:%d: this and %d other lines are incomplete, so their decisions are not known: %w; copy the log again", file, skipped.First, skipped.Broken-1, skipped.Why)
 	}
 	if err == nil && !found && broken == nil {
-		return nil, fmt.Errorf("%s: none of its %d lines is a decision; want what acm serve --decision-log writes", file, skipped.Others)
+		return nil, fmt.Errorf("%s: none of its %d lines is a decision; want what acm serve --decision-log writes, as plain text or in a file named *.gz", file, skipped.Others)
 	}
 	return broken, err
 }

@@ -201,7 +201,7 @@ func TestReplaySaysWhatIsWrongWithALog(t *testing.T) {
 	}{
 		"no file":        {[]string{"/nowhere"}, "acm: reading the decision log: open /nowhere: no such file"},
 		"no gzip":        {[]string{write(t, "log.gz", "plain, and long enough")}, "log.gz: gzip: invalid header"},
-		"no log":         {[]string{write(t, "log", "{}\nx\n")}, "log: none of its 2 lines is a decision; want what acm serve --decision-log writes"},
+		"no log":         {[]string{write(t, "log", "{}\nx\n")}, "log: none of its 2 lines is a decision; want what acm serve --decision-log writes, as plain text or in a file named *.gz"},
 		"another policy": {[]string{write(t, "log", other)}, "acm: no decision is of policy app, only of: redis"},
 		"no argument":    {nil, "acm: want at least one decision log, as in: acm replay --bundle DIR LOG..."},
 	} {

@@ -41,7 +41,7 @@ func TestBadInputSaysWhatToWriteInstead(t *testing.T) {
 		{args: "preview update", want: "name a file, or - for standard input"},
 		{args: "preview update -f -", stdin: "kind: Secret\n---\n", want: "has no StatefulSet and no LiStatefulSet"},
 		{args: "preview update -f -", stdin: "kind: Secret\n---\n[a", want: "error parsing STDIN"},
-		{args: "preview update -f -", stdin: "replicas: 3", want: "'Kind' is missing"},
+		{args: "preview update -f -", stdin: "replicas: 3", want: "has no StatefulSet and no LiStatefulSet"},
 		{args: "preview update -f first.yaml -f -", want: `the path "first.yaml" does not exist`},
 		{args: "preview update -f - -n a", stdin: "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db, namespace: b}", want: "leave -n out"},
 		{args: "scan db", want: "choose with -n NAMESPACE, -A or -f FILE"},

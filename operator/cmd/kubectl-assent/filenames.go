@@ -45,7 +45,8 @@ func (f filenames) readSets() ([]*unstructured.Unstructured, error) {
 // readObjects returns the objects of the given kinds from all files, in order.
 func (f filenames) readObjects(isWanted func(schema.GroupVersionKind) bool) (all []*unstructured.Unstructured, err error) {
 	files := &resource.FilenameOptions{Filenames: f.names, Recursive: f.recursive}
-	infos, err := resource.NewLocalBuilder().Unstructured().FilenameParam(false, files).Flatten().Do().Infos()
+	read := resource.NewLocalBuilder().Unstructured().ContinueOnError().FilenameParam(false, files).Flatten().Do()
+	infos, err := read.IgnoreErrors(lacksKind).Infos()
 	if err != nil {
 		return nil, fmt.Errorf("-f: %w", err)
 	}
@@ -57,6 +58,10 @@ func (f filenames) readObjects(isWanted func(schema.GroupVersionKind) bool) (all
 	}
 	return all, nil
 }
+
+// lacksKind reports whether the error is about a document that is no manifest, such as a chart's values.yaml. That error quotes the
+// whole document, with any password in it. The library wraps it only as text.
+func lacksKind(err error) bool { return strings.Contains(err.Error(), "Object 'Kind' is missing") }
 
 // lastOfEach drops a manifest if a later one is for the same object, since the later one wins in kubectl apply.
 func lastOfEach(all []*unstructured.Unstructured, namespace string) []*unstructured.Unstructured {

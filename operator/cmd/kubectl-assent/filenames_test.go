@@ -35,10 +35,12 @@ func TestFilenames(t *testing.T) {
 	require.NoError(t, err)
 	saved := fstest.MapFS{}
 	for name, text := range map[string]string{
-		"chart/a.yaml": set("a"), "chart/b.json": "\ufeff" + set("b"), "chart/secret.yml": "kind: Secret", "chart/README.md": "[", "chart/more/c.yaml": set("c"),
-		"list.txt": "kind: List\nitems: [" + set("d") + ", " + set("e") + "]",
-		"typed":    "apiVersion: apps/v1\nkind: StatefulSetList\nitems: [{metadata: {name: f}}]",
-		"wide":     wide, "bad/x.yaml": "[",
+		"chart/a.yaml": set("a"), "chart/b.json": "\ufeff" + set("b"), "chart/secret.yml": "kind: Secret", "chart/README.md": "[",
+		"chart/values.yaml": "password: secret", "pulled": "Pulled: example.com/chart\n---\nkind: StatefulSet\napiVersion: apps/v1\nmetadata: {name: g}",
+		"chart/more/c.yaml": set("c"),
+		"list.txt":          "kind: List\nitems: [" + set("d") + ", " + set("e") + "]",
+		"typed":             "apiVersion: apps/v1\nkind: StatefulSetList\nitems: [{metadata: {name: f}}]",
+		"wide":              wide, "bad/x.yaml": "[",
 	} {
 		saved[name] = &fstest.MapFile{Data: []byte(text)}
 	}
@@ -57,6 +59,7 @@ func TestFilenames(t *testing.T) {
 		{names: "chart/*.json", want: "b"},
 		{names: "chart chart/a.yaml", want: "b a"},
 		{names: "list.txt typed wide", want: "d e f wide"},
+		{names: "pulled", want: "g"},
 		{names: server.URL + "/typed", want: "f"},
 		{names: server.URL + "/none", refused: "status code=404"},
 		{names: "chart none", refused: `the path "none" does not exist`},
