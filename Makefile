@@ -222,8 +222,8 @@ generate-reference:
 	@go build -ldflags=-w -o $(SCRATCH)/reference/ ./operator ./acm ./operator/cmd/kubectl-assent
 	@go run ./test/checks/manual/cmd/reference $(SCRATCH)/reference
 	@go run ./test/checks/manual/cmd/library
-	@go test ./acm/conformance -run '^TestReferencePage$$' -update
-	@go test ./acm/internal/serving/endtoend -run '^TestNothingThatGoesWrongApproves$$' -update
+	@go test -vet=off ./acm/conformance -run '^TestReferencePage$$' -update
+	@go test -vet=off ./acm/internal/serving/endtoend -run '^TestNothingThatGoesWrongApproves$$' -update
 
 # List the shipped bundles for kustomize. Test them and note their revisions in the ACM, which then starts without testing them again.
 .PHONY: generate-shipped
@@ -238,7 +238,7 @@ generate-shipped:
 lint: policy-check lint-workflows ## Lint the Rego, the Go code of all tiers (imports, clocks, errors, words in names), and the GitHub workflow
 	$(call say,linting Go (the first run builds the linter and takes minutes))
 	@$(GOLANGCI) run
-	@$(OFFLINE) go test ./test/checks/names
+	@$(OFFLINE) go test -vet=off ./test/checks/names
 	@go build -tags etcdonly ./acm/internal/cli ./test/demo/cmd/demo
 
 .PHONY: lint-workflows
