@@ -51,7 +51,7 @@ func (c *collection) queryCluster(ctx context.Context, q *ClusterRequest) *clust
 		if err != nil {
 			m = &facts.Member{Unknown: map[string]string{"healthy": err.Error()}}
 		}
-		q.Members.forgetGuesses(ctx, m, reply)
+		q.Members.forgetGuesses(m, reply)
 		found.members[pod] = m
 	}
 	return found

@@ -1,7 +1,6 @@
 package httpjson
 
 import (
-	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -29,7 +28,7 @@ type keyRead struct {
 // forgetGuesses makes a member's boolean unknown if the answer lacks a key that it reads, and its value is that key's resultIfMissing.
 // So it keeps a true that follows from a missing key in another way, as in `.sealed | not`.
 // A condition that reads a missing key is dropped, and its member is not known to be healthy.
-func (m Mapping) forgetGuesses(ctx context.Context, member *facts.Member, a answer) {
+func (m Mapping) forgetGuesses(member *facts.Member, a answer) {
 	if a.mappedByStatus {
 		return
 	}

@@ -117,7 +117,7 @@ func (c *Collector) mapMember(ctx context.Context, q *PodRequest, a answer) (*fa
 	if err != nil {
 		return nil, err
 	}
-	q.Member.forgetGuesses(ctx, m, a)
+	q.Member.forgetGuesses(m, a)
 	if m.Healthy == nil && m.Unknown["healthy"] == "" {
 		m.Healthy = new(true)
 	}

@@ -175,7 +175,7 @@ func (c *Controller) previewDrains(ctx context.Context, set *v1alpha1.LiStateful
 		case i == 0 || !isLarge: // the planners read the whole application each time
 			obstacle = obstacleOf(in, pods[name])
 		}
-		found = found.With(c.Condition.OfPod(set, name, obstacle, c.Preview(ctx, c.Condition, set, name)))
+		found = found.With(c.Condition.OfPod(name, obstacle, c.Preview(ctx, c.Condition, set, name)))
 		if c.Condition.IsAnsweredBy(found) {
 			break
 		}

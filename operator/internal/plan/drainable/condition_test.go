@@ -21,7 +21,7 @@ func TestIfEnforced(t *testing.T) {
 	cache := Preview{Denied: true, Reasons: []v1alpha1.Reason{
 		needsDecision("guard.not_on_disk", `{"guard":{"accept_data_loss":true}}`), needsDecision("x.outage", `{"guard":{"x":1},"restart":{"outage":"unavoidable"}}`),
 	}}
-	denied := IfEnforced.OfPod(idleSet(), "db-0", v1alpha1.Reason{}, cache)
+	denied := IfEnforced.OfPod("db-0", v1alpha1.Reason{}, cache)
 
 	t.Run("a denial has the checks of all its reasons, also once it is stored", func(t *testing.T) {
 		require.True(t, denied.Denied())
@@ -52,14 +52,14 @@ func TestIfEnforced(t *testing.T) {
 	t.Run("two voters are denied, though their rule only defers", func(t *testing.T) {
 		voters := Preview{Reasons: []v1alpha1.Reason{{Code: "quorum.majority", Author: v1alpha1.AuthorPolicy, Kind: v1alpha1.KindFinal}}}
 		voters.Reasons[0].Setting = `{"restart":{"outage":"unavoidable"}}`
-		require.JSONEq(t, `{"restart": {"outage": "unavoidable"}}`, IfEnforced.OfPod(idleSet(), "db-0", v1alpha1.Reason{}, voters).Checks)
+		require.JSONEq(t, `{"restart": {"outage": "unavoidable"}}`, IfEnforced.OfPod("db-0", v1alpha1.Reason{}, voters).Checks)
 	})
 	t.Run("a lagging replica does not hide a denial", func(t *testing.T) {
 		require.False(t, IfEnforced.IsAnsweredBy(lagging("")))
 		require.Equal(t, denied, lagging("").With(denied).With(lagging("")))
 	})
 	t.Run("Drainable keeps its reason", func(t *testing.T) {
-		require.Equal(t, drainability.ReasonHeld, AsItIs.OfPod(idleSet(), "db-0", v1alpha1.Reason{}, cache).Reason)
+		require.Equal(t, drainability.ReasonHeld, AsItIs.OfPod("db-0", v1alpha1.Reason{}, cache).Reason)
 	})
 	t.Run("every pod is previewed", func(t *testing.T) {
 		var pods []string

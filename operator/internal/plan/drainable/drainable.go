@@ -27,7 +27,7 @@ type Preview struct {
 }
 
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.
-func (c Condition) OfPod(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, p Preview) drainability.Finding {
+func (c Condition) OfPod(pod string, obstacle v1alpha1.Reason, p Preview) drainability.Finding {
 	holds := p.LastingReasons()
 	if obstacleWouldLast(obstacle) {
 		holds = append(holds, obstacle)

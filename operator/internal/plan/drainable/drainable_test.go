@@ -78,7 +78,6 @@ func TestOfPod(t *testing.T) {
 	for name, c := range map[string]struct {
 		preview  Preview
 		obstacle v1alpha1.Reason
-		owned    bool
 		want     string
 	}{
 		"approved":                    {want: "True Approved "},
@@ -91,10 +90,10 @@ func TestOfPod(t *testing.T) {
 		"preparation_before_handover": {preview: flushing("leader.transfer_first"), want: "True Approved "},
 		"preparation_and_switchover":  {preview: flushing("cloudnative_pg.primary"), want: "True Approved "},
 		"preparation_and_lag":         {preview: flushing("cloudnative_pg.primary", "cloudnative_pg.lagging"), want: "False Held cloudnative_pg.lagging"},
-		"owner_switches_over":         {preview: deferred(0, "cloudnative_pg.primary"), obstacle: pdb(v1alpha1.EndsByItself), owned: true, want: "True Approved "},
-		"owners_pdb_never_opens":      {obstacle: pdb(v1alpha1.EndsWithDecision), owned: true, want: "False Held cap.full"},
-		"owners_pdb_awaits_repair":    {obstacle: pdb(v1alpha1.EndsWithRepair), owned: true, want: "False Held cap.full"},
-		"unknown_owners_pdb":          {obstacle: pdb(""), owned: true, want: "Unknown UnknownPDB "},
+		"owner_switches_over":         {preview: deferred(0, "cloudnative_pg.primary"), obstacle: pdb(v1alpha1.EndsByItself), want: "True Approved "},
+		"owners_pdb_never_opens":      {obstacle: pdb(v1alpha1.EndsWithDecision), want: "False Held cap.full"},
+		"owners_pdb_awaits_repair":    {obstacle: pdb(v1alpha1.EndsWithRepair), want: "False Held cap.full"},
+		"unknown_owners_pdb":          {obstacle: pdb(""), want: "Unknown UnknownPDB "},
 		"standby_behind":              {preview: deferred(0, "primary.last", "caught_up.lagging"), want: "False Held caught_up.lagging"},
 		"blind":                       {preview: deferred(0, "facts.missing"), want: "False Held facts.missing"},
 		"final":                       {preview: deferred(0, "quorum.single"), want: "False Held quorum.single"},
@@ -112,18 +111,14 @@ func TestOfPod(t *testing.T) {
 		"no_preview":                  {preview: Preview{Unsupported: true}, want: "Unknown NoPreview "},
 	} {
 		t.Run(name, func(t *testing.T) {
-			set := idleSet()
-			if c.owned {
-				set = standIn(v1alpha1.Guards{Owners: &[]metav1.OwnerReference{{Kind: "Cluster", Name: "db"}}})
-			}
-			f := AsItIs.OfPod(set, "db-0", c.obstacle, c.preview)
+			f := AsItIs.OfPod("db-0", c.obstacle, c.preview)
 			require.Equal(t, c.want, fmt.Sprintf("%s %s %s", f.Status, f.Reason, f.Code))
 		})
 	}
 }
 
 func TestWith(t *testing.T) {
-	window := AsItIs.OfPod(idleSet(), "db-1", v1alpha1.Reason{}, deferred(0, "window.closed"))
+	window := AsItIs.OfPod("db-1", v1alpha1.Reason{}, deferred(0, "window.closed"))
 	require.Equal(t, lagging(""), drainability.Approved().With(drainability.Approved()).With(lagging("")))
 	require.Equal(t, window, drainability.Approved().With(window).With(drainability.Approved()))
 	require.Equal(t, lagging(""), window.With(lagging("")))
@@ -146,7 +141,7 @@ func TestMake(t *testing.T) {
 	})
 	t.Run("healthy_set_causes_no_write", func(t *testing.T) {
 		set := with(idleSet(), drainability.Approved())
-		cold := AsItIs.Make(set, AsItIs.OfPod(set, "db-0", v1alpha1.Reason{}, deferred(0, "facts.missing")), Suspicion{}, noon)
+		cold := AsItIs.Make(set, AsItIs.OfPod("db-0", v1alpha1.Reason{}, deferred(0, "facts.missing")), Suspicion{}, noon)
 		require.Nil(t, cold.Conditions)
 		warm := AsItIs.Make(set, drainability.Approved(), cold.Suspicion, noon.Add(cold.Again))
 		require.Nil(t, warm.Conditions)
@@ -169,7 +164,7 @@ func TestMake(t *testing.T) {
 	})
 	t.Run("facts_that_are_on_their_way_get_longer", func(t *testing.T) {
 		set := with(idleSet(), drainability.Approved())
-		listing := AsItIs.OfPod(set, "db-0", v1alpha1.Reason{}, deferred(0, "facts.behind"))
+		listing := AsItIs.OfPod("db-0", v1alpha1.Reason{}, deferred(0, "facts.behind"))
 		require.Nil(t, AsItIs.Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor-time.Second)).Conditions)
 		require.NotNil(t, AsItIs.Make(set, listing, Suspicion{Since: noon}, noon.Add(confirmCollectingFor)).Conditions)
 	})
