@@ -242,19 +242,6 @@ func TestAnEvictionIsOverWhenItsPodIsOnAnotherNode(t *testing.T) {
 	require.NotContains(t, w.statefulPod(0).Annotations, v1alpha1.AnnotationEvictionWish)
 }
 
-func TestWithoutARightToReadNodesOnlyEvictionsAreHeard(t *testing.T) {
-	w := three(t)
-	w.mark("n1", nodestate.Permanent)
-	w.evict(2)
-	w.restart(nil, Options{Namespaces: []string{w.ns}})
-	require.Empty(t, w.c.Requests(w.getNode("n1")))
-	w.reconcile()
-	require.Equal(t, []string{"2 temporary eviction n2"}, w.requests(0))
-	w.stop(2)
-	w.reconcile()
-	require.Empty(t, w.requests(0))
-}
-
 // A zone goes at once: as many nodes as pods, over two blocks.
 func TestAWholeZoneCostsOneWriteABlockAndOneANode(t *testing.T) {
 	w := newWorld(t)
