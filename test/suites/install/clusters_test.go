@@ -26,7 +26,7 @@ const (
 	// The two tests with the most stories do not call t.Parallel. So they run first, while other packages use those cores.
 	maxClusters = 3
 	// maxStories run at once on all clusters together.
-	maxStories = 8
+	maxStories = 6
 )
 
 // idleCluster has served a test, and waits for the next.

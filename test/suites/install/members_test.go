@@ -26,7 +26,7 @@ func TestMembers(t *testing.T) {
 	t.Parallel()
 	cp, c := clusterWithStages(t, anyMembersOnLoopback)
 	address, bundles := freeAddress(t), someBundles(t, "etcd", "redis", "redis-replication")
-	operator := startOperator(t, cp, "default", address)
+	operator := startOperator(t, cp, "default", address, "--leader-elect=false")
 	t.Run("on", func(t *testing.T) {
 		acm := startACM(t, cp, address, bundles)
 		tell(t, cp, c, map[string]func(*tenant){
