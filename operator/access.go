@@ -20,6 +20,7 @@ import (
 	"assent.dev/assent/operator/api/probe"
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/webhook/certificate"
 )
 
 // access describes what the operator can work with under its ServiceAccount.
@@ -61,7 +62,11 @@ func discoverAccess(ctx context.Context, log logr.Logger, config *rest.Config, o
 	}
 	probedIn := cmp.Or(r.firstNamespace(), o.leaderNamespace)
 	r.installation = &kube.Installation{Read: func(ctx context.Context) (probe.Installation, error) {
-		return kube.Probes(c).Installation(ctx, probedIn)
+		settings, err := kube.Probes(c).Installation(ctx, probedIn)
+		if err == nil {
+			settings.ExemptsAccounts, err = kube.ExemptsAccounts(ctx, c, certificate.Configuration)
+		}
+		return settings, err
 	}}
 	r.installation.Poll(ctx)
 	if !r.installation.IsTrial() {

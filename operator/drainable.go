@@ -16,7 +16,7 @@ func addDrainable(mgr ctrl.Manager, o *options, r access, acms acm.Connections) 
 	for _, condition := range []plan.Condition{plan.AsItIs, plan.IfEnforced} {
 		c := &drainable.Controller{
 			Condition: condition, Cached: r.view, Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Clock: clock.RealClock{},
-			Preview: ask.PreviewDrain,
+			Installation: r.installation, Preview: ask.PreviewDrain,
 		}
 		if err := c.SetupWithManager(mgr); err != nil {
 			return err

@@ -163,6 +163,7 @@ shipped := {
 	"traffic.busy": {"ends": "planned", "cost": "nothing"},
 	"traffic.unknown": {"ends": "repair", "cost": "nothing"},
 	"window.closed": {"ends": "planned", "cost": "nothing"},
+	"window.closing": {},
 	"window.freeze": {"ends": "planned", "cost": "nothing"},
 	"window.unknown": {"ends": "repair", "cost": "nothing"},
 	"zones.left": {"ends": "decision", "cost": "outage"},

@@ -90,6 +90,37 @@ defer contains r if {
 	r := {"code": "window.unknown", "message": "not known what time it is, or which windows there are"}
 }
 
+# METADATA
+# title: The time for steps is running out
+# description: The operator looks again then, and closes the PDB before an autoscaler picks a node.
+# custom:
+#   codes: [window.closing] # The window closes, or a freeze begins, within six minutes. A step that begins now may outlast that.
+# related_resources:
+#   - ref: docs/nodes/autoscalers.md
+warn contains r if {
+	input.target.goes_down == true
+	left := min(ends_in)
+	left <= notice_seconds
+	r := {"code": "window.closing", "message": "the window closes, or a freeze begins, in a few minutes", "retry_after": left}
+}
+
+# The operator previews a drain every five minutes, so one of its previews gets the warning.
+notice_seconds := 360
+
+# The seconds until a window that is open closes, unless another is open then.
+ends_in contains left if {
+	some w in input.options.window.allow
+	left := seconds_left(w, input.now)
+	not open_at(input.now + left)
+}
+
+# The seconds until a freeze begins.
+ends_in contains left if {
+	some freeze in input.options.window.freeze
+	left := (time.parse_rfc3339_ns(freeze.from) / second) - input.now
+	left > 0
+}
+
 # There is a time and something to compare it with. Either windows or freezes.
 judged if {
 	is_number(input.now)
@@ -100,12 +131,21 @@ judged if {
 # Nanoseconds in a second. The built-ins count these.
 second := 1000000000
 
-# Some window is open. The day is the one on which it began.
-open if {
+# Some window is open now.
+open if open_at(input.now)
+
+# Some window is open at that time.
+open_at(seconds) if {
 	some w in input.options.window.allow
-	began := last_start(w)
+	seconds_left(w, seconds) > 0
+}
+
+# How long the window stays open from that time on. Undefined while it is closed. The day is the one on which it began.
+seconds_left(w, seconds) := left if {
+	began := last_start(w, seconds)
 	day_of(began) in days(w)
-	local(floor(input.now), zone(w)) - began < length(w)
+	left := (began + length(w)) - local(floor(seconds), zone(w))
+	left > 0
 }
 
 # When the next window opens. Empty when that cannot be told.
@@ -122,12 +162,12 @@ opening := {
 }
 
 # When the clocks last showed the window's from. In local seconds, as all times of windows here.
-last_start(w) := clock - ((clock - time_of_day(w.from)) % 86400) if clock := local(floor(input.now), zone(w))
+last_start(w, seconds) := clock - ((clock - time_of_day(w.from)) % 86400) if clock := local(floor(seconds), zone(w))
 
 # When the window begins next. On the first of its days after the last start.
 next_start(w) := min({start |
 	some day in numbers.range(1, 7)
-	start := last_start(w) + (day * 86400)
+	start := last_start(w, input.now) + (day * 86400)
 	day_of(start) in days(w)
 })
 

@@ -173,3 +173,34 @@ test_pace_gives_way_too_and_the_quorum_does_not if {
 	testing.expect(drained(120, slow), "approve", set())
 	testing.expect(drained(120, {"options": {"quorum": {}}}), "defer", {"quorum.unknown"})
 }
+
+notice(window, at, operation) := {r.retry_after | some r in said} if {
+	w := testing.world({
+		"now": time.parse_rfc3339_ns(at) / 1000000000,
+		"pods": {"db-0": {}, "db-1": {}},
+		"operation": operation,
+		"options": {"operations": testing.every_type, "window": window},
+	})
+	said := data.acm.checks.window.warn with input as w.input with data.facts as w.facts
+}
+
+drain := {"type": "disruption", "pod": "db-1"}
+
+test_notice_before_the_window_closes if {
+	notice({"allow": [nights]}, "2025-12-02T05:53:59+01:00", drain) == set()
+	notice({"allow": [nights]}, "2025-12-02T05:54:00+01:00", drain) == {360}
+	notice({"allow": [nights]}, "2025-12-02T05:59:59+01:00", drain) == {1}
+	notice({"allow": [nights]}, "2025-12-02T06:00:00+01:00", drain) == set()
+	notice({"allow": [nights]}, "2025-12-02T05:59:00+01:00", {"type": "scale-out", "pod": "db-2"}) == set()
+}
+
+test_no_notice_if_another_window_follows if {
+	mornings := {"from": "06:00", "to": "08:00", "timezone": "Europe/Berlin"}
+	notice({"allow": [nights, mornings]}, "2025-12-02T05:59:00+01:00", drain) == set()
+}
+
+test_notice_before_a_freeze if {
+	audit := {"freeze": [{"from": "2025-12-02T12:00:00Z", "to": "2025-12-03T12:00:00Z", "reason": "audit"}]}
+	notice(audit, "2025-12-02T11:58:00Z", drain) == {120}
+	notice(audit, "2025-12-02T12:00:00Z", drain) == set()
+}

@@ -30,6 +30,8 @@ type Installation struct {
 	Namespaces, ExcludedNamespaces []string
 	// Unanswered is the default of the option eviction.unanswered.
 	Unanswered v1alpha1.UnansweredMode
+	// ExemptsAccounts is true if some accounts are never held. Only the operator knows that, from its webhook configuration.
+	ExemptsAccounts bool
 }
 
 // Installation reads the installation's settings. Any namespace will do in which the caller may create Inspections.

@@ -395,6 +395,9 @@ type LiStatefulSetStatus struct {
 	// +listType=atomic
 	// +optional
 	DataAtRisk []string `json:"dataAtRisk,omitempty"`
+	// DrainsWaitFor is the reason code of a planned hold or a needed decision that keeps the set's PDB closed, for autoscalers to see.
+	// +optional
+	DrainsWaitFor string `json:"drainsWaitFor,omitempty"`
 	// Conditions: Ready, Reconciling, TemplateValid, Stalled, ApplicationAgreed, ClaimsAsWanted, EvictionGuarded,
 	// ServiceFits, OverrideActive, PolicyAccepted, MembersVisible, Drainable.
 	// +optional

@@ -1,7 +1,9 @@
 package acm
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -37,12 +39,14 @@ func drainPreviewOf(response *acmv1.PreviewResponse, err error) drainable.Previe
 	}
 	d := response.GetDecisions()[0]
 	if d.GetVerdict() == acmv1.Verdict_VERDICT_APPROVE {
-		return drainable.Preview{}
+		return drainable.Preview{ChangesIn: firstRetry(d.GetWarnings())}
 	}
 	if len(d.GetReasons()) == 0 {
 		return drainable.Preview{Failure: "its decision has neither an approval nor a reason"}
 	}
 	preview := drainable.Preview{Denied: d.GetVerdict() == acmv1.Verdict_VERDICT_DENY}
+	isUnplanned := func(r *acmv1.Reason) bool { return acmrequest.ReasonOf(r).Ends != v1alpha1.EndsAsPlanned }
+	preview.ChangesIn = firstRetry(slices.DeleteFunc(slices.Clone(d.GetReasons()), isUnplanned))
 	if d.GetVerdict() == acmv1.Verdict_VERDICT_DEFER { // the operator prepares nothing for a denied step
 		for _, need := range d.GetNeeds() {
 			preview.Needs = append(preview.Needs, need.GetAction())
@@ -54,4 +58,14 @@ func drainPreviewOf(response *acmv1.PreviewResponse, err error) drainable.Previe
 		preview.Reasons = append(preview.Reasons, reason)
 	}
 	return preview
+}
+
+// firstRetry returns the shortest retry_after of the reasons that count, or zero.
+func firstRetry(reasons []*acmv1.Reason) (first time.Duration) {
+	for _, r := range reasons {
+		if after := r.GetRetryAfter().AsDuration(); after > 0 && !r.GetDisabled() {
+			first = min(cmp.Or(first, after), after)
+		}
+	}
+	return first
 }

@@ -2,10 +2,12 @@ package acm
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -25,4 +27,11 @@ func TestDrainPreviewOf(t *testing.T) {
 	denied := drainPreviewOf(decided(acmv1.Verdict_VERDICT_DENY, reason), nil)
 	require.Empty(t, denied.Needs)
 	require.Equal(t, "why", denied.Reasons[0].Message)
+
+	soon := &acmv1.Reason{Code: "caught_up.lagging", RetryAfter: durationpb.New(time.Second)}
+	tonight := &acmv1.Reason{Code: "window.closed", Ends: acmv1.ReasonEndOf("planned"), RetryAfter: durationpb.New(time.Hour)}
+	require.Equal(t, time.Hour, drainPreviewOf(decided(acmv1.Verdict_VERDICT_DEFER, soon, tonight), nil).ChangesIn)
+	closing := decided(acmv1.Verdict_VERDICT_APPROVE)
+	closing.Decisions[0].Warnings = []*acmv1.Reason{{Code: "window.closing", RetryAfter: durationpb.New(time.Minute)}}
+	require.Equal(t, time.Minute, drainPreviewOf(closing, nil).ChangesIn)
 }

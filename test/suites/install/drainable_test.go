@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -16,6 +17,7 @@ import (
 const (
 	drainableIs    = `get lss db -o jsonpath={.status.conditions[?(@.type=="Drainable")]['status','reason','message']}`
 	drainableSince = `get lss db -o jsonpath={.status.conditions[?(@.type=="Drainable")].lastTransitionTime}`
+	pdbAllows      = `get pdb db-eviction-guard -o jsonpath=allows={.spec.maxUnavailable}`
 )
 
 // The only replica is Ready and cannot catch up. It could go itself, but the primary's drain would wait for it.
@@ -38,8 +40,12 @@ func warnsBeforeADrain(u *tenant) {
 	u.redisCommands(1, port, fmt.Sprintf("CONFIG SET masterauth %q", podPassword))
 	u.ships(`extends: redis_replication, checks: {window: {freeze: [{from: "2020-01-01T00:00:00Z", to: "2200-01-01T00:00:00Z", reason: audit}]}}`)
 	u.prints(drainableIs, "False PlannedHold db-0: window.freeze")
+	u.prints(pdbAllows, "allows=0")
 
-	u.ships("extends: redis_replication")
+	// The PDB follows the clock, without a further edit.
+	thaw := time.Now().Add(8 * time.Second).UTC().Format(time.RFC3339)
+	u.ships(`extends: redis_replication, checks: {window: {freeze: [{from: "2020-01-01T00:00:00Z", to: "` + thaw + `", reason: audit}]}}`)
+	u.prints(pdbAllows, "allows=1")
 	u.prints(drainableIs, "True Approved")
 	since := u.kubectl(drainableSince)
 	u.kubectl("set image statefulset db main=v2")

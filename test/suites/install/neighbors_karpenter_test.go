@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
@@ -35,6 +36,8 @@ func withKarpenter(home *tenant) {
 		"all nodes drift at once": allNodesDrift,
 		"deleted NodeClaims":      allNodeClaimsAreDeleted,
 		"two members are down":    wideFaultHoldsTheNode,
+		"a freeze":                freezeKeepsKarpenterAway,
+		"a last copy":             lastCopyKeepsAnEmptyNode,
 		"drain of a full cluster": func(m members) { m.onlyNodePool(); m.drainsAFullCluster(m.start()) },
 	}))
 	// Karpenter drops a consolidation if the cluster changes while it validates it.
@@ -130,4 +133,60 @@ func wideFaultHoldsTheNode(m members) {
 	m.setReady("db-0", corev1.ConditionTrue)
 	m.awaitsMoved(before, "db-1")
 	m.awaitsRemoved(before, "db-1")
+}
+
+// awaitsBlocked waits until Karpenter has looked at the node, and has left it alone for that cause.
+func (m members) awaitsBlocked(node, cause string) {
+	m.Helper()
+	m.prints("get events -A --field-selector reason=DisruptionBlocked,involvedObject.name="+node, cause)
+	require.Empty(m, m.kubectl("get node -o jsonpath={.spec.taints[*].key}", node))
+}
+
+func freezeKeepsKarpenterAway(m members) {
+	m.onlyNodePool()
+	freeze := func(until time.Time) {
+		m.apply(`{apiVersion: assent.dev/v1alpha1, kind: Policy, metadata: {name: audit}, spec: {extends: default, checks: {window: {freeze: [
+  {from: "2020-01-01T00:00:00Z", to: "` + until.UTC().Format(time.RFC3339) + `", reason: audit}]}}}}`)
+	}
+	freeze(time.Now())
+	m.create("audit")
+	m.watchQuorum()
+	before := m.pods()
+	nodes := m.nodes()
+	freeze(time.Now().Add(time.Hour))
+	m.prints("get pdb db-eviction-guard -o jsonpath=allowed={.status.disruptionsAllowed}", "allowed=0")
+
+	m.nodePool(large, "second", "Never")
+	m.prints("get nodeclaims -l tenant="+m.ns+` -o jsonpath={.items[*].status.conditions[?(@.type=="Drifted")].status}`, "True True True")
+	for _, node := range nodes {
+		m.awaitsBlocked(node, "db-eviction-guard")
+	}
+	require.ElementsMatch(m, nodes, m.nodes())
+	require.Empty(m, m.kubectl("get op -o name --field-selector metadata.name=db-0-dis-1"))
+
+	freeze(time.Now().Add(10 * time.Second))
+	all := slices.Sorted(maps.Keys(before))
+	m.awaitsMoved(before, all...)
+	m.awaitsRemoved(before, all...)
+}
+
+// The set is scaled to zero, so no eviction could be refused.
+func lastCopyKeepsAnEmptyNode(m members) {
+	m.onlyNodePool()
+	m.apply("{apiVersion: v1, kind: Pod, metadata: {name: first}, spec: {nodeSelector: {tenant: TENANT}, containers: [{name: main, image: v1}]}}")
+	m.awaits("pod first v1 ready")
+	node := m.pods()["first"].Spec.NodeName
+	m.kubectl("delete pod first")
+	m.kubectl("label --overwrite node", node, "kubernetes.io/hostname="+node) // Karpenter's kwok provider writes another
+	m.apply(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: TENANT}, spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, capacity: {storage: 1Gi}, ` +
+		fmt.Sprintf(localDisk, node) + `}}`)
+	m.applySet("open", 1)
+	m.awaits("pod db-0 v1 ready", "set db 1 Stable")
+	m.kubectl("scale "+m.kind, "db", "--replicas=0")
+	m.awaits("0 pods")
+
+	m.nodePool(large, "first", "0s")
+	m.awaitsBlocked(node, "do-not-disrupt")
+	m.kubectl("delete pvc data-db-0")
+	wait.Value(m.T, "the node to go", m.nodes, func(nodes []string) bool { return len(nodes) == 0 })
 }

@@ -70,19 +70,29 @@ func (m members) create(policy string) {
 		m.apply(fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: TENANT-%d},
   spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, capacity: {storage: 1Gi}, nfs: {server: nowhere.invalid, path: /}}}`, i))
 	}
-	const volume = "spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, resources: {requests: {storage: 1Gi}}}"
 	if m.kind == "StatefulSet" {
-		m.apply(strings.Replace(workload(m.kind, "db", "volumeClaimTemplates: [{metadata: {name: data}, "+volume+"}]"),
-			"{name: db}", "{name: db, labels: {assent.dev/policy: "+policy+"}}", 1))
+		m.applySet(policy, 3)
 	} else {
-		m.apply(strings.NewReplacer("apps/v1", "assent.dev/v1alpha1", "selector: {matchLabels: {app: db}}", "policy: open").
-			Replace(workload(m.kind, "db", "volumeClaimTemplates: [{name: data, "+volume+"}]")))
+		m.applySet("open", 3)
 		m.awaits(allReady, "set db 3 Stable") // the gate would hold the creation of its pods too
 		m.kubectl("patch lss db --type=merge -p", `{"spec":{"policy":"`+policy+`"}}`)
 		m.prints("get lss db -o jsonpath=seen={.status.observedGeneration}", "seen=2")
 	}
 	m.awaits(allReady, "set db 3 Stable")
 	m.prints("get pdb db-eviction-guard -o jsonpath=allowed={.status.disruptionsAllowed}", "allowed=1")
+}
+
+// applySet applies the set db, whose pods each have a volume of the tenant's class.
+func (m members) applySet(policy string, replicas int) {
+	m.Helper()
+	const volume = "spec: {accessModes: [ReadWriteOnce], storageClassName: TENANT, resources: {requests: {storage: 1Gi}}}"
+	manifest := strings.Replace(workload(m.kind, "db", "volumeClaimTemplates: [{metadata: {name: data}, "+volume+"}]"),
+		"{name: db}", "{name: db, labels: {assent.dev/policy: "+policy+"}}", 1)
+	if m.kind == "LiStatefulSet" {
+		manifest = strings.NewReplacer("apps/v1", "assent.dev/v1alpha1", "selector: {matchLabels: {app: db}}", "policy: "+policy).
+			Replace(workload(m.kind, "db", "volumeClaimTemplates: [{name: data, "+volume+"}]"))
+	}
+	m.apply(strings.Replace(manifest, "replicas: 3", fmt.Sprint("replicas: ", replicas), 1))
 }
 
 const allReady = `(?m)(^pod db-\d v1 ready\n){3}3 pods`

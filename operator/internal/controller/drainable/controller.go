@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -46,9 +47,11 @@ type Controller struct {
 	Cached    client.Reader
 	Writer    client.StatusClient
 	// Live reads the pods that the cache lacks.
-	Live    client.Reader
-	Clock   clock.PassiveClock
-	Preview func(ctx context.Context, condition plan.Condition, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
+	Live client.Reader
+	// Installation may be nil.
+	Installation *kube.Installation
+	Clock        clock.PassiveClock
+	Preview      func(ctx context.Context, condition plan.Condition, set *v1alpha1.LiStatefulSet, pod string) plan.Preview
 	// suspicions has a plan.Suspicion for each set that this process has reconciled. Losing it only delays a write.
 	suspicions sync.Map
 }
@@ -93,6 +96,10 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	if !c.Condition.AppliesTo(state) {
 		return c.applyPlan(ctx, req, set, c.Condition.Withdraw(set))
 	}
+	mayClosePDB := c.Condition == plan.AsItIs && c.Condition.NeedsPreviews(state) && plan.MayClosePDB(set, c.Installation.Settings())
+	if c.Condition == plan.AsItIs && !mayClosePDB && set.Status.DrainsWaitFor != "" {
+		return c.applyPlan(ctx, req, set, plan.Plan{DrainsWaitFor: new(""), Again: delay})
+	}
 	remembered, known := c.suspicions.LoadOrStore(req, plan.Suspicion{})
 	suspicion := remembered.(plan.Suspicion)
 	firstDelay := c.Condition.FirstDelay(set, c.Clock.Now())
@@ -101,6 +108,7 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 	}
 
 	found := drainability.NotHeld()
+	var outlook plan.Outlook
 	if c.Condition.NeedsPreviews(state) {
 		application := kube.SetsOf(ctx, reads, set.ApplicationName())
 		if !plan.Idle(application, c.Clock.Now()) {
@@ -116,12 +124,16 @@ func (c *Controller) Reconcile(ctx context.Context, req reconcile.Request) (reco
 			return reconcile.Result{RequeueAfter: delay}, nil
 		}
 		in.HasDrainCleaner = kube.SeesDrainCleaner(ctx, c.Live, in.PDBs)
-		found = c.previewDrains(ctx, set, in, suspicion)
+		found, outlook = c.previewDrains(ctx, set, in, suspicion)
 		if c.Condition == plan.AsItIs && found.Checks != "" {
 			found = withConsent(found, set, application, kube.List(ctx, reads, &v1alpha1.PolicyList{}).Items)
 		}
 	}
-	return c.applyPlan(ctx, req, set, c.Condition.Make(set, found, suspicion, c.Clock.Now()))
+	p := c.Condition.Make(set, found, suspicion, c.Clock.Now())
+	if mayClosePDB {
+		p = p.WithOutlook(set, found, outlook)
+	}
+	return c.applyPlan(ctx, req, set, p)
 }
 
 // withConsent returns the finding with the command that sets its checks, in place of the checks.
@@ -150,9 +162,12 @@ func (c *Controller) guardOf(ctx context.Context, reads *kube.Reads, set *v1alph
 }
 
 func (c *Controller) applyPlan(ctx context.Context, req reconcile.Request, set *v1alpha1.LiStatefulSet, p plan.Plan) (reconcile.Result, error) {
-	if p.Conditions != nil {
+	if p.Conditions != nil || p.DrainsWaitFor != nil {
 		updated := set.DeepCopy()
-		updated.Status.Conditions = p.Conditions
+		if p.Conditions != nil {
+			updated.Status.Conditions = p.Conditions
+		}
+		updated.Status.DrainsWaitFor = ptr.Deref(p.DrainsWaitFor, set.Status.DrainsWaitFor)
 		// A conflict means that the set has changed during the check, so the finding may be outdated.
 		err := c.Writer.Status().Update(ctx, updated)
 		if apierrors.IsConflict(err) {
@@ -182,8 +197,9 @@ func (c *Controller) readApplication(ctx context.Context, reads *kube.Reads, set
 
 // previewDrains previews the drain of a sample of the set's pods, one pod in each call. In a call about several pods, the ACM would
 // count the first approval against the others.
-func (c *Controller) previewDrains(ctx context.Context, set *v1alpha1.LiStatefulSet, in operation.Input, suspicion plan.Suspicion) drainability.Finding {
+func (c *Controller) previewDrains(ctx context.Context, set *v1alpha1.LiStatefulSet, in operation.Input, suspicion plan.Suspicion) (drainability.Finding, plan.Outlook) {
 	found := drainability.Approved()
+	var outlook plan.Outlook
 	pods := scheduledPods(set, in)
 	isLarge := len(in.StatefulPods) > int(v1alpha1.BlockSize)
 	for i, name := range c.Condition.Sample(set, slices.Collect(maps.Keys(pods)), suspicion, in.Now) {
@@ -194,12 +210,14 @@ func (c *Controller) previewDrains(ctx context.Context, set *v1alpha1.LiStateful
 		case i == 0 || !isLarge: // the planners read the whole application each time
 			obstacle = obstacleOf(in, pods[name])
 		}
-		found = found.With(c.Condition.OfPod(name, obstacle, c.Preview(ctx, c.Condition, set, name)))
+		preview := c.Preview(ctx, c.Condition, set, name)
+		found = found.With(c.Condition.OfPod(name, obstacle, preview))
+		outlook = outlook.With(obstacle, preview)
 		if c.Condition.IsAnsweredBy(found) {
 			break
 		}
 	}
-	return found
+	return found, outlook
 }
 
 // scheduledPods returns the set's pods that are on a node, by name.

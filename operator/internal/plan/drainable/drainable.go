@@ -4,6 +4,7 @@ package drainable
 import (
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -24,6 +25,8 @@ type Preview struct {
 	Needs   []string
 	// Denied is true if the verdict is deny.
 	Denied bool
+	// ChangesIn is when the first planned hold ends, or when one begins after an approval; zero if the policy does not say.
+	ChangesIn time.Duration
 }
 
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.

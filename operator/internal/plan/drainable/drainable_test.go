@@ -184,6 +184,8 @@ func TestIdle(t *testing.T) {
 	edited.Generation++
 	stuck := notReady("OperationsOpen")
 	stuck.Status.Cause = &v1alpha1.RootCause{Stuck: true}
+	deferring := notReady("OperationsOpen")
+	deferring.Status.Cause = &v1alpha1.RootCause{ByPolicy: true, Since: &metav1.Time{Time: noon}}
 	for name, c := range map[string]struct {
 		set   *v1alpha1.LiStatefulSet
 		after time.Duration
@@ -193,6 +195,8 @@ func TestIdle(t *testing.T) {
 		"edited":                 {edited, 0, false},
 		"rollout":                {notReady("OperationsOpen"), time.Hour, false},
 		"stuck_rollout":          {stuck, 0, true},
+		"rollout_just_deferred":  {deferring, BusyRetry - time.Second, false},
+		"rollout_awaits_window":  {deferring, BusyRetry, true},
 		"pod_restarts":           {notReady("Unavailable"), restartTime - time.Second, false},
 		"pod_stays_down":         {notReady("Unavailable"), restartTime, true},
 		"between_an_owners_pods": {onlyDrains, ownersPause - time.Second, false},

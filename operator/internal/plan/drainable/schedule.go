@@ -53,12 +53,12 @@ func Idle(application []v1alpha1.LiStatefulSet, now time.Time) bool {
 }
 
 // isChanging reports whether the set has an Operation or an outdated status, or its owner may be rolling it without an Operation.
-// It is false in mode Observe, and while an Operation is stuck: the condition must not contradict status.cause for long.
+// It is false in mode Observe, and while an Operation is held: the condition must not contradict status.cause for long.
 func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 	facts := workload.FactsOf(set)
 	ready := meta.FindStatusCondition(set.Status.Conditions, v1alpha1.ConditionReady)
 	switch {
-	case facts.Guard.Unheld, hasOperations(set) && set.Status.Cause != nil && set.Status.Cause.Stuck:
+	case facts.Guard.Unheld, hasOperations(set) && isHeld(set.Status.Cause, now):
 		return false
 	case ready == nil, set.Status.ObservedGeneration != set.Generation, hasOperations(set):
 		return true
@@ -68,6 +68,15 @@ func isChanging(set *v1alpha1.LiStatefulSet, now time.Time) bool {
 	}
 	justReady := now.Sub(ready.LastTransitionTime.Time) < ownersPause
 	return !facts.Guard.Holds(v1alpha1.HeldRollouts) && justReady && drainability.StoredFinding(set, v1alpha1.ConditionDrainable) != nil
+}
+
+// isHeld reports whether the steps are stuck, or have long waited for their policy, as a rollout does for the next window.
+func isHeld(cause *v1alpha1.RootCause, now time.Time) bool {
+	if cause == nil {
+		return false
+	}
+	waitsLong := cause.ByPolicy && cause.Since != nil && now.Sub(cause.Since.Time) >= BusyRetry
+	return cause.Stuck || waitsLong
 }
 
 // AwaitsPods reports whether a new trial has not labeled all pods of the application yet. A forecast would then miss those pods.
@@ -156,6 +165,8 @@ func (c Condition) Sample(set *v1alpha1.LiStatefulSet, scheduledPods []string, s
 type Plan struct {
 	// Conditions are all conditions of the set; nil if nothing is to be written.
 	Conditions []metav1.Condition
+	// DrainsWaitFor is the next value of that field of the status; nil if it stays.
+	DrainsWaitFor *string
 	// Suspicion is the input of the next check, which is due after Again.
 	Suspicion Suspicion
 	Again     time.Duration

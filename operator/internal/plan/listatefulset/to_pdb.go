@@ -20,9 +20,15 @@ import (
 	"assent.dev/assent/operator/internal/model/workload"
 )
 
-// pdbMaxUnavailable is how many pods the PDB lets be down, also while a whole zone is away. A PDB knows no zones, and a stopped operator
+// pdbMaxUnavailable returns how many pods the PDB lets be down, also while a whole zone is away. A PDB knows no zones, and a stopped operator
 // cannot narrow it. It may then have to decide alone, whatever eviction.unanswered says now: that can be changed, or Assent suspended.
-const pdbMaxUnavailable = 1
+// It returns 0 while a drain would only wait, so that autoscalers pick another node. An approved step passes the set's own PDB.
+func pdbMaxUnavailable(set *v1alpha1.LiStatefulSet) int32 {
+	if set.Status.DrainsWaitFor != "" {
+		return 0
+	}
+	return 1
+}
 
 // pdbChanges are the writes to the set's PodDisruptionBudget, and the condition EvictionGuarded.
 type pdbChanges struct {
@@ -71,6 +77,10 @@ func planPDB(in Input) pdbChanges {
 		out.apply = want
 	}
 	out.evictionGuarded = evictionGuardedCondition(want.Name, pdbMode(in.Set), nameTaken, others)
+	if out.evictionGuarded.Reason == setstate.ReasonGuarded && in.Set.Status.DrainsWaitFor != "" {
+		out.evictionGuarded.Message = fmt.Sprintf("PodDisruptionBudget %s keeps autoscalers away, since a drain would wait with %s", want.Name, in.Set.Status.DrainsWaitFor)
+		return out
+	}
 	const refuses = ", so config/guards refuses such evictions before any PodDisruptionBudget is asked"
 	switch cmp.Or(ptr.Deref(in.Set.Spec.Eviction, v1alpha1.Eviction{}).Unanswered, in.UnansweredDefault) {
 	case v1alpha1.UnansweredRefuse:
@@ -127,7 +137,7 @@ func minAvailable(in Input) int32 {
 	if pdbMode(in.Set) == v1alpha1.PDBDenyAll {
 		return math.MaxInt32
 	}
-	return max(0, max(workload.Replicas(in.Set), in.StatefulPodCount())-pdbMaxUnavailable)
+	return max(0, max(workload.Replicas(in.Set), in.StatefulPodCount())-pdbMaxUnavailable(in.Set))
 }
 
 // newPDB returns the set's PDB with minAvailable. A maxUnavailable would need further writes: see Scale.
@@ -157,7 +167,7 @@ func adaptPDBForStandIn(in Input, b *policyv1.PodDisruptionBudget) {
 	ofStatefulSet := facts.Selector != nil
 	if ofStatefulSet && pdbMode(in.Set) == v1alpha1.PDBManaged && in.StatefulPodCount() <= workload.Replicas(in.Set) {
 		b.Spec.MinAvailable = nil
-		b.Spec.MaxUnavailable = new(intstr.FromInt32(pdbMaxUnavailable))
+		b.Spec.MaxUnavailable = new(intstr.FromInt32(pdbMaxUnavailable(in.Set)))
 	}
 }
 

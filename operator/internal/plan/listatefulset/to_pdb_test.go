@@ -25,3 +25,13 @@ func TestPDBAllowsOnePodWhileAZoneIsAway(t *testing.T) {
 		})
 	}
 }
+
+// The PDB asks for no more pods than there are, or KubePdbNotEnoughHealthyPods would fire outside every window.
+func TestPDBClosesWhileDrainsWait(t *testing.T) {
+	in := set("db", 3, "a").settle().Input
+	in.Set.Status.DrainsWaitFor = "window.closed"
+	p := Make(in)
+	require.Equal(t, 3, p.PDB.Spec.MinAvailable.IntValue())
+	require.Equal(t, "window.closed", p.Status.DrainsWaitFor)
+	require.Contains(t, planPDB(in).evictionGuarded.Message, "a drain would wait with window.closed")
+}

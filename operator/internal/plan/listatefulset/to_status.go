@@ -90,6 +90,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		Unseen:             old.Unseen,
 		UnseenSince:        old.UnseenSince,
 		DataAtRisk:         old.DataAtRisk,
+		DrainsWaitFor:      old.DrainsWaitFor,
 		Secrets:            old.Secrets,
 		Actions:            old.Actions,
 		Canaries:           v.canaries,
