@@ -58,7 +58,11 @@ rules:
     resources: [priorityclasses]
     verbs: [list]
   - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations, validatingadmissionpolicies, validatingadmissionpolicybindings]
+    resources: [mutatingadmissionpolicies, mutatingwebhookconfigurations, validatingwebhookconfigurations, validatingadmissionpolicies, validatingadmissionpolicybindings]
+    verbs: [list]
+  # Whether CloudNativePG reconciles a Cluster.
+  - apiGroups: [postgresql.cnpg.io]
+    resources: [clusters]
     verbs: [list]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]

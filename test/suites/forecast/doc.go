@@ -1,5 +1,5 @@
 // Package forecast compares kubectl assent maintain --dry-run with what kubectl drain then does, on clusters without Assent.
-// It also compares it with whole runs of maintain, after a change that may keep pods from coming back: 24 seeds try each of those hazards.
+// It also compares it with whole runs of maintain, after a change that may keep pods from coming back: 26 seeds try each of those hazards.
 //
 //	ASSENT_SEEDS=100 make test-integration PACKAGES=./test/suites/forecast TESTFLAGS=-v
 //

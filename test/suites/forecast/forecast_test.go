@@ -204,6 +204,7 @@ func TestForecast(t *testing.T) {
 	t.Run("the manual's command", func(t *testing.T) { s.followManual(t) })
 	t.Run("with read rights", s.bindRolesInTurn)
 	t.Run("against real drains", func(t *testing.T) {
+		defer s.showOperators(t).removeAll()
 		results := &tally{byForecast: map[[2]string]int{}, byWorkload: map[[2]string]int{}}
 		var running sync.WaitGroup
 		places := make(chan struct{}, clustersAtOnce)

@@ -34,6 +34,8 @@ type hazard struct {
 	mayPass bool
 	// needsDryRun is true if only the API server can judge the twin.
 	needsDryRun bool
+	// needsStatefulSet is true if the hazard changes a template, and the pods must keep the old one.
+	needsStatefulSet bool
 }
 
 func either(isHarmful bool, harmful, harmless string) string {
@@ -82,11 +84,15 @@ var hazards = []hazard{
 	{name: "a webhook on evictions", cause: "says no", needsDryRun: true, mayPass: true, add: func(p *pool, isHarmful bool) {
 		p.addWebhook("pods/eviction", isHarmful)
 	}},
-	{name: "a changed template", cause: "app", add: func(p *pool, isHarmful bool) {
+	{name: "a changed template", cause: "app", needsStatefulSet: true, add: func(p *pool, isHarmful bool) {
 		p.run("set resources statefulset app --requests=cpu=" + either(isHarmful, "17", "2"))
 		p.run("wait statefulset app --for=jsonpath={.status.observedGeneration}=2")
 	}},
 	{name: "an operator that replaces its PDB", cause: "osd", mayPass: true, add: func(p *pool, isHarmful bool) { p.addRook(!isHarmful) }},
+	{name: "a readiness gate", cause: "app", mayPass: true, needsKubelet: true, needsStatefulSet: true, add: func(p *pool, isHarmful bool) {
+		p.run(`patch statefulset app --patch={"spec":{"template":{"spec":{` + either(isHarmful, `"readinessGates":[{"conditionType":"a.example.com/b"}]`, `"subdomain":"app"`) + `}}}}`)
+		p.run("wait statefulset app --for=jsonpath={.status.observedGeneration}=2")
+	}},
 }
 
 // addRook adds two pods on each node that can run nowhere else, under a PDB that lets one be down. While Rook's operator runs, it drops
@@ -102,7 +108,7 @@ func (p *pool) addRook(runs bool) {
 	lastChecked := time.Now().Add(-time.Hour)
 	if runs {
 		p.apply(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: operator}, spec: {selector: {matchLabels: {app: rook-ceph-operator}},
-  template: {metadata: {labels: {app: rook-ceph-operator}}, spec: {nodeSelector: {%s: %s}, containers: [{name: main, image: v1}]}}}}`, clusterLabel, p.name)
+  template: {metadata: {labels: {app: rook-ceph-operator}}, spec: {nodeSelector: {%s: %s}, containers: [{name: main, image: rook/ceph}]}}}}`, clusterLabel, p.name)
 		p.run("rollout status deployment operator")
 		lastChecked = time.Now()
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"syscall"
+	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -17,6 +18,21 @@ import (
 type operator interface {
 	// act takes the next step for the workload. It reports whether there was one.
 	act(c *cluster, w *workload, s *snapshot) bool
+}
+
+// showOperators starts the pods that stand for the operators that the test plays, on a node that is never drained.
+func (s *site) showOperators(t *testing.T) *cluster {
+	l := &layout{name: "operators"}
+	l.addNode(l.name, l.name)
+	for image, labels := range map[string]map[string]string{
+		"cloudnative-pg":    {"app.kubernetes.io/name": "cloudnative-pg"},
+		"postgres-operator": {"name": "postgres-operator"},
+		"operator":          {"strimzi.io/kind": "cluster-operator"},
+	} {
+		spec := corev1.PodSpec{NodeName: l.name, Containers: []corev1.Container{{Name: "main", Image: "example.com/" + image}}}
+		l.add(&corev1.Pod{ObjectMeta: l.meta(image, labels), Spec: spec})
+	}
+	return s.startCluster(t, l)
 }
 
 // podCreator recreates missing pods, each with its PVC. That is all that Strimzi does during a drain, without its Drain Cleaner.

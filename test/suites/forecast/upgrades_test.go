@@ -79,7 +79,7 @@ func (s *site) startPool(t *testing.T, seed int) *pool {
 	p.run("create configmap settings")
 	p.run("create configmap extras")
 	kind, more := "Deployment", ""
-	if l.chance(50) || p.hazard.name == "a changed template" {
+	if l.chance(50) || p.needsStatefulSet {
 		kind = "StatefulSet"
 		more = "updateStrategy: {type: OnDelete}, podManagementPolicy: Parallel,"
 	}

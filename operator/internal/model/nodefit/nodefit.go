@@ -1,5 +1,5 @@
 // Package nodefit answers which nodes take a pod, by the filters of kube-scheduler. Takes needs only the node, and Rivals only some other pods.
-// Affinity and topology spread need all pods, as a Cluster. The forecast of maintain also counts the nodes' room.
+// Affinity and topology spread need all pods, as a Cluster. Filter joins those rules with the nodes' Room.
 package nodefit
 
 import (

@@ -231,7 +231,7 @@ func (p *planner) setAsideHeldNode() bool {
 	return false
 }
 
-// useOrRequestSurvey reports whether the Input has a Survey, and then notes the orphaned pods that it shows.
+// useOrRequestSurvey reports whether the Input has a Survey that shows no lost pod. It notes the orphaned and preempted pods.
 // If there is none, it asks for one when that is due.
 func (p *planner) useOrRequestSurvey() bool {
 	if p.in.Survey == nil {
@@ -245,7 +245,7 @@ func (p *planner) useOrRequestSurvey() bool {
 		p.noteOrphanedPods(m)
 		p.notePreemptedPods(m)
 	}
-	return true
+	return !p.hasFailed()
 }
 
 // noteOrphanedPods makes the member wait for the pods that were on its predecessor when that was deleted.

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -18,7 +19,7 @@ type census struct {
 func newCensus(pods []Pod) census {
 	c := census{counts: countPods(pods), exists: map[types.UID]bool{}, byNode: map[string][]Pod{}, byWorkload: map[Workload][]Pod{}}
 	for _, pod := range pods {
-		if pod.Terminating || pod.Workload == (Workload{}) {
+		if pod.Terminating || (pod.Workload == (Workload{}) && pod.Owner != "") { // a task may end by itself
 			continue
 		}
 		c.exists[pod.UID] = true
@@ -29,11 +30,16 @@ func newCensus(pods []Pod) census {
 }
 
 // notePreemptedPods counts a workload as moved by the member's drain if a successor from that drain has preempted one of its pods.
+// It fails the run if that pod had no controller.
 func (p *planner) notePreemptedPods(m *member) {
 	now := p.Memory.census
 	for i := 0; i < len(m.Moved); i++ { // the list grows, and a preempted pod's successor may preempt too
 		for _, pod := range now.byWorkload[m.Moved[i].Workload] {
 			for _, victim := range m.before.victimsOf(pod, now) {
+				if victim.Owner == "" && victim.Workload == (Workload{}) {
+					p.failRun(m, fmt.Sprintf("pod %s is gone, probably preempted for %s, and no controller creates it again", victim.Name, pod.Name))
+					return
+				}
 				isNoted := slices.ContainsFunc(m.Moved, func(moved MovedWorkload) bool { return moved.Workload == victim.Workload })
 				if !isNoted {
 					m.Moved = append(m.Moved, MovedWorkload{Workload: victim.Workload, Ready: m.before.counts[victim.Workload].ready})

@@ -121,12 +121,14 @@ func TestPreemptedWorkloads(t *testing.T) {
 	for name, c := range map[string]struct {
 		lost    Pod
 		after   []Pod
-		isShort bool
+		failure string
 	}{
-		"preempted":                   {podOf("batch", "b", "other", 0), []Pod{successor}, true},
-		"preempted, and back":         {podOf("batch", "b", "other", 0), []Pod{successor, podOf("batch", "c", "n0", 0)}, false},
-		"lost on another node":        {podOf("batch", "b", "third", 0), []Pod{successor}, false},
-		"lost with the same priority": {podOf("batch", "b", "other", 10), []Pod{successor}, false},
+		"preempted":                   {podOf("batch", "b", "other", 0), []Pod{successor}, "Deployment shop/batch has 0 of 1 Ready pods"},
+		"without a controller":        {Pod{Name: "shop/b", UID: "b", Node: "other", Ready: true}, []Pod{successor}, "no controller creates it again"},
+		"a task that has ended":       {Pod{Name: "shop/b", UID: "b", Owner: "task", Node: "other", Ready: true}, []Pod{successor}, ""},
+		"preempted, and back":         {podOf("batch", "b", "other", 0), []Pod{successor, podOf("batch", "c", "n0", 0)}, ""},
+		"lost on another node":        {podOf("batch", "b", "third", 0), []Pod{successor}, ""},
+		"lost with the same priority": {podOf("batch", "b", "other", 10), []Pod{successor}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, readyNodes(1), 1, Request{})
@@ -140,9 +142,9 @@ func TestPreemptedWorkloads(t *testing.T) {
 			f.Now = f.Now.Add(time.Hour)
 			f.settle()
 			f.settle()
-			require.Equal(t, !c.isShort, f.result.Finished, f.result.Failures)
-			if c.isShort {
-				require.Contains(t, f.result.Failures[0], "Deployment shop/batch has 0 of 1 Ready pods")
+			require.Equal(t, c.failure == "", f.result.Finished, f.result.Failures)
+			if c.failure != "" {
+				require.Contains(t, f.result.Failures[0], c.failure)
 			}
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -35,6 +36,8 @@ type checker struct {
 	refusedVerbs sync.Map
 	// rules is the cache of admissionRules.
 	rules *admissionRules
+	// found is the cache of findEligible.
+	found map[nodeSearch]*corev1.Node
 }
 
 // replicaGroup is pods whose successors come from one template.
@@ -43,6 +46,10 @@ type replicaGroup struct {
 	successor *corev1.Pod
 	// isFromTemplate is false if the successor is a copy of a pod, which has passed the mutating webhooks before.
 	isFromTemplate bool
+	// isAdmitted is true if the successor is the API server's answer to a dry run, with all that admission adds.
+	isAdmitted bool
+	// unjudged are the successor's unjudgedFields.
+	unjudged []string
 }
 
 // findingsFor returns a copy of each finding for each node of the pods.
@@ -69,7 +76,9 @@ func (c *checker) checkNodes(ctx context.Context, nodes []string) ([]finding, er
 			}
 		}
 	}
-	findings := slices.Concat(c.checkCordons(ctx, nodes), c.checkEvictions(ctx, leaving), c.checkTerminations(leaving), c.checkSuccessors(ctx, leaving))
+	findings := slices.Concat(c.checkCordons(ctx, nodes), c.checkEvictions(ctx, leaving), c.checkTerminations(leaving), c.checkDeletions(ctx, leaving))
+	findings = append(findings, c.checkSuccessors(ctx, leaving)...)
+	findings = append(findings, c.checkWebhookServers(ctx, nodes)...)
 	findings = append(findings, c.checkLosses(ctx, leaving)...)
 	return append(findings, c.objects.gapFindings()...), c.objects.err
 }
@@ -91,16 +100,43 @@ func (c *checker) checkTerminations(pods []*resident) (findings []finding) {
 func (c *checker) checkSuccessors(ctx context.Context, pods []*resident) (findings []finding) {
 	groups := c.groupsOf(ctx, pods)
 	answers := make([]error, len(groups))
-	workqueue.ParallelizeUntil(ctx, dryRunsAtOnce, len(groups), func(i int) { answers[i] = c.tryCreation(ctx, groups[i].successor) })
+	workqueue.ParallelizeUntil(ctx, dryRunsAtOnce, len(groups), func(i int) { answers[i] = c.tryCreation(ctx, groups[i]) })
 	for i, g := range groups {
-		ofAll := slices.Concat(c.checkCreation(ctx, g, answers[i]), checkScheduler(g), c.checkStart(ctx, g))
+		g.unjudged = unjudgedFields(reflect.ValueOf(&g.successor.Spec))
+		ofAll := slices.Concat(c.checkCreation(ctx, g, answers[i]), c.adoptPlacement(ctx, g), c.checkStart(ctx, g))
 		findings = append(findings, findingsFor(g.pods, ofAll...)...)
 		findings = append(findings, c.checkOwnWebhooks(ctx, g)...)
 		for _, r := range g.pods {
-			findings = append(findings, findingsFor([]*resident{r}, slices.Concat(c.checkFit(r), c.checkAffinity(r), c.checkVolumes(r))...)...)
+			ofOne := slices.Concat(c.checkFields(g, r), c.checkFit(r), c.checkAffinity(r), c.checkVolumes(ctx, g, r), c.checkPlatform(r))
+			findings = append(findings, findingsFor([]*resident{r}, ofOne...)...)
 		}
 	}
+	for _, r := range pods {
+		findings = append(findings, findingsFor([]*resident{r}, c.checkController(ctx, r)...)...)
+	}
 	return append(findings, c.checkBindings(ctx, groups)...)
+}
+
+// nodeSearch is a question about the eligible nodes that several pods share.
+type nodeSearch struct {
+	question string
+	eligible **corev1.Node
+}
+
+// findEligible returns a node that the pod's successor may get, and for which matches is true, or nil. It caches the result by the question.
+func (c *checker) findEligible(r *resident, question string, matches func(*corev1.Node) bool) *corev1.Node {
+	c.computeConstraints(r)
+	if len(r.eligible) == 0 {
+		return nil
+	}
+	key := nodeSearch{question, &r.eligible[0]}
+	if _, isKnown := c.found[key]; !isKnown {
+		c.found[key] = nil
+		if at := slices.IndexFunc(r.eligible, matches); at >= 0 {
+			c.found[key] = r.eligible[at]
+		}
+	}
+	return c.found[key]
 }
 
 // groupsOf returns the groups of those pods that a workload recreates.

@@ -19,8 +19,6 @@ import (
 
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/nodefit"
-	"assent.dev/assent/operator/internal/model/pdb"
-	"assent.dev/assent/operator/internal/model/podstate"
 )
 
 // errNotTried is the answer to a dry run that the user may not make, or does not want.
@@ -38,6 +36,7 @@ type admissionRule struct {
 	hasConditions bool
 	// readsUser is true if the rule is known to depend on who sends the request.
 	readsUser bool
+	mutates   bool
 }
 
 // admissionRules are all of a cluster's rules but Assent's own, whose verdicts the policies give.
@@ -75,12 +74,12 @@ func (c *checker) admissionRules(ctx context.Context) *admissionRules {
 			c.rules.addWebhook(admissionv1.ValidatingWebhook{
 				Name: w.Name, Rules: w.Rules, NamespaceSelector: w.NamespaceSelector, ObjectSelector: w.ObjectSelector,
 				ClientConfig: w.ClientConfig, FailurePolicy: w.FailurePolicy, MatchConditions: w.MatchConditions,
-			})
+			}, true)
 		}
 	}
 	for _, o := range read("ValidatingWebhookConfigurations", &admissionv1.ValidatingWebhookConfigurationList{}).byNamespace[""] {
 		for _, w := range o.(*admissionv1.ValidatingWebhookConfiguration).Webhooks {
-			c.rules.addWebhook(w)
+			c.rules.addWebhook(w, false)
 		}
 	}
 	policies := read("ValidatingAdmissionPolicies", &admissionv1.ValidatingAdmissionPolicyList{})
@@ -88,18 +87,25 @@ func (c *checker) admissionRules(ctx context.Context) *admissionRules {
 		binding := o.(*admissionv1.ValidatingAdmissionPolicyBinding).Spec
 		policy, exists := policies.byName[client.ObjectKey{Name: binding.PolicyName}].(*admissionv1.ValidatingAdmissionPolicy)
 		if exists && slices.Contains(binding.ValidationActions, admissionv1.Deny) {
-			c.rules.addPolicy(policy, ptr.Deref(binding.MatchResources, admissionv1.MatchResources{}))
+			spec := &policy.Spec
+			rule := admissionRule{name: "ValidatingAdmissionPolicy " + policy.Name, readsUser: mentionsUser(spec.MatchConditions, spec.Variables, spec.Validations)}
+			c.rules.addPolicy(rule, spec.MatchConstraints, binding.MatchResources)
 		}
+	}
+	for _, o := range read("MutatingAdmissionPolicies", &admissionv1.MutatingAdmissionPolicyList{}).byNamespace[""] {
+		spec := &o.(*admissionv1.MutatingAdmissionPolicy).Spec
+		rule := admissionRule{name: "MutatingAdmissionPolicy " + o.GetName(), readsUser: mentionsUser(spec.String()), mutates: true}
+		c.rules.addPolicy(rule, spec.MatchConstraints, nil)
 	}
 	return c.rules
 }
 
-func (a *admissionRules) addWebhook(w admissionv1.ValidatingWebhook) {
+func (a *admissionRules) addWebhook(w admissionv1.ValidatingWebhook, mutates bool) {
 	if strings.HasSuffix(w.Name, ".assent.dev") {
 		return
 	}
 	rule := admissionRule{
-		name: "webhook " + w.Name, resources: w.Rules, hasConditions: len(w.MatchConditions) > 0,
+		name: "webhook " + w.Name, resources: w.Rules, hasConditions: len(w.MatchConditions) > 0, mutates: mutates,
 		namespaces: []*metav1.LabelSelector{w.NamespaceSelector}, objects: []*metav1.LabelSelector{w.ObjectSelector},
 	}
 	rule.readsUser = mentionsUser(w.MatchConditions)
@@ -109,17 +115,15 @@ func (a *admissionRules) addWebhook(w admissionv1.ValidatingWebhook) {
 	a.all = append(a.all, rule)
 }
 
-func (a *admissionRules) addPolicy(policy *admissionv1.ValidatingAdmissionPolicy, bound admissionv1.MatchResources) {
-	if strings.HasPrefix(policy.Name, "assent-") {
+// addPolicy adds the rule, for what both its policy and its binding match. Either may be nil.
+func (a *admissionRules) addPolicy(rule admissionRule, ofPolicy, ofBinding *admissionv1.MatchResources) {
+	if strings.Contains(rule.name, " assent-") {
 		return
 	}
-	match := ptr.Deref(policy.Spec.MatchConstraints, admissionv1.MatchResources{})
-	rule := admissionRule{
-		name:       "ValidatingAdmissionPolicy " + policy.Name,
-		namespaces: []*metav1.LabelSelector{match.NamespaceSelector, bound.NamespaceSelector},
-		objects:    []*metav1.LabelSelector{match.ObjectSelector, bound.ObjectSelector},
-	}
-	rule.readsUser = mentionsUser(policy.Spec.MatchConditions, policy.Spec.Variables, policy.Spec.Validations)
+	match := ptr.Deref(ofPolicy, admissionv1.MatchResources{})
+	bound := ptr.Deref(ofBinding, admissionv1.MatchResources{})
+	rule.namespaces = []*metav1.LabelSelector{match.NamespaceSelector, bound.NamespaceSelector}
+	rule.objects = []*metav1.LabelSelector{match.ObjectSelector, bound.ObjectSelector}
 	for _, resource := range match.ResourceRules {
 		rule.resources = append(rule.resources, resource.RuleWithOperations)
 	}
@@ -231,17 +235,20 @@ func (c *checker) tryDryRun(ctx context.Context, resource, namespace string, req
 	return err
 }
 
+func deletionOf(r *resident) admissionRequest {
+	return admissionRequest{operation: admissionv1.Delete, resource: "pods", namespace: r.Namespace, labels: r.Labels}
+}
+
 // removalOf returns the request by which the pod leaves its node.
 func (c *checker) removalOf(r *resident) admissionRequest {
 	if c.drain.disableEviction && r.member == nil {
-		return admissionRequest{operation: admissionv1.Delete, resource: "pods", namespace: r.Namespace, labels: r.Labels}
+		return deletionOf(r)
 	}
 	return admissionRequest{operation: admissionv1.Create, resource: "pods/eviction", namespace: r.Namespace}
 }
 
 // tryRemoval makes the dry run in the request's options. A webhook does not see one in the Eviction's own DeleteOptions, and would act.
-func (c *checker) tryRemoval(ctx context.Context, r *resident) error {
-	request := c.removalOf(r)
+func (c *checker) tryRemoval(ctx context.Context, r *resident, request admissionRequest) error {
 	return c.tryDryRun(ctx, request.resource, r.Namespace, func(ctx context.Context) error {
 		named := metav1.ObjectMeta{Namespace: r.Namespace, Name: r.Name}
 		if request.operation == admissionv1.Delete {
@@ -257,7 +264,7 @@ func (c *checker) checkEvictions(ctx context.Context, pods []*resident) (finding
 		return len(c.admissionRules(ctx).unread) == 0 && len(c.rulesFor(ctx, c.removalOf(r))) == 0
 	})
 	answers := make([]error, len(pods))
-	workqueue.ParallelizeUntil(ctx, dryRunsAtOnce, len(pods), func(i int) { answers[i] = c.tryRemoval(ctx, pods[i]) })
+	workqueue.ParallelizeUntil(ctx, dryRunsAtOnce, len(pods), func(i int) { answers[i] = c.tryRemoval(ctx, pods[i], c.removalOf(pods[i])) })
 	for i, r := range pods {
 		findings = append(findings, findingsFor(pods[i:i+1], c.judgeRemoval(ctx, r, answers[i])...)...)
 	}
@@ -269,68 +276,65 @@ func (c *checker) judgeRemoval(ctx context.Context, r *resident, answer error) [
 	switch {
 	case errors.Is(answer, errNotTried):
 		return c.untriedRules(ctx, c.removalOf(r), "the eviction of pod "+nameOf(r))
-	case answer == nil, kube.RefusedByPDB(answer), says(`.assent.dev" denied`), says("ValidatingAdmissionPolicy 'assent-"):
-		return nil // the rehearsals judge the PDBs, and the policies judge Assent's pods
+	case answer == nil, kube.RefusedByPDB(answer):
+		return nil // the rehearsals judge the PDBs
+	case isRefusedByAssent(answer): // the policies judge that
+		return c.hiddenRules(ctx, c.removalOf(r), "the eviction of pod "+nameOf(r))
 	case apierrors.IsNotFound(answer) && !kube.RefusedByAdmission(answer):
 		return nil // the pod is gone
 	case says("ValidatingAdmissionPolicy '"):
 		return []finding{blockingFinding("The drain cannot evict pod %s: %.400s. Exempt the pod from that policy.", nameOf(r), answer)}
 	case says(`webhook "strimzi-drain-cleaner.strimzi.io" denied`):
-		return []finding{c.drainCleanerFinding(r)}
+		// The Drain Cleaner only annotates the pod, and the Cluster Operator restarts it.
+		f := noteFinding("Strimzi's Drain Cleaner denies the eviction of pod %s, and has the pod moved. maintain repeats the drain; kubectl drain alone may fail.", nameOf(r))
+		return append(c.checkOperator(strimziOperator, r), f)
 	}
 	return []finding{unknownFinding("The eviction of pod %s is refused now: %.400s. Unless something then moves the pod, its node is left out at the deadline.", nameOf(r), answer)}
 }
 
-// drainCleanerFinding judges a denial by Strimzi's Drain Cleaner. That only annotates the pod, and the Cluster Operator restarts it.
-func (c *checker) drainCleanerFinding(r *resident) finding {
-	isOperator := func(pod *resident) bool {
-		return pod.Labels["strimzi.io/kind"] == "cluster-operator" && podstate.Ready(pod.Pod)
-	}
-	if !slices.ContainsFunc(c.residents, isOperator) {
-		return unknownFinding("Strimzi's Drain Cleaner denies the eviction of pod %s, and no Cluster Operator is Ready to move the pod. Check that operator.", nameOf(r))
-	}
-	return noteFinding("Strimzi's Drain Cleaner denies the eviction of pod %s, and has the pod moved. maintain repeats the drain; kubectl drain alone may fail.", nameOf(r))
+func isRefusedByAssent(answer error) bool {
+	return strings.Contains(answer.Error(), `.assent.dev" denied`) || strings.Contains(answer.Error(), "ValidatingAdmissionPolicy 'assent-")
 }
 
-// checkOwnWebhooks returns a finding if the group serves a webhook that has to admit its successors, and one drain evicts all its servers.
-// No dry run shows that, since the webhook still answers.
-func (c *checker) checkOwnWebhooks(ctx context.Context, g *replicaGroup) (findings []finding) {
-	c.noteUnreadRules(ctx)
-	first := g.pods[0]
-	if c.drainEvicts(first) && slices.ContainsFunc(c.pdbsOf(first), pdb.KeepsAPod) {
-		return nil
-	}
-	for _, rule := range c.rulesFor(ctx, creationOf(g.successor)) {
-		if rule.needs == nil || rule.needs.Namespace != first.Namespace {
-			continue
+// hiddenRules returns a finding for each validating webhook of a dry run that Assent has refused. The API server calls those side by side,
+// and returns only one refusal.
+func (c *checker) hiddenRules(ctx context.Context, r admissionRequest, step string) (findings []finding) {
+	for _, rule := range c.rulesFor(ctx, r) {
+		if !rule.mutates && strings.HasPrefix(rule.name, "webhook ") {
+			findings = append(findings, unknownFinding("The %s may refuse %s. Assent's own refusal of the dry run hides its answer. Try it with one pod.", rule.name, step))
 		}
-		servers := c.serversOf(ctx, rule.needs)
-		isElsewhere := func(r *resident) bool { return r.node != servers[0].node || !slices.Contains(g.pods, r) }
-		if len(servers) == 0 || slices.ContainsFunc(servers, isElsewhere) {
-			continue
-		}
-		f := blockingFinding("Only %s serves the %s, which has to admit the successor. After the drain of node %s, it refuses every pod that it covers. "+
-			"Add a replica on another node, or exempt its own pods from it.", listPods(servers), rule.name, servers[0].node)
-		if rule.hasConditions {
-			f = f.asUnknown()
-		}
-		findings = append(findings, f.about(servers[0].node, servers...))
 	}
 	return findings
 }
 
-// serversOf returns the Ready pods of a Service.
-func (c *checker) serversOf(ctx context.Context, ref *admissionv1.ServiceReference) (servers []*resident) {
-	list, _ := c.objects.need(ctx, "Services", &corev1.ServiceList{}, ref.Namespace)
-	service, exists := list.byName[client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}].(*corev1.Service)
-	if !exists || len(service.Spec.Selector) == 0 {
-		return nil
-	}
-	for i := range c.podsIn[ref.Namespace] {
-		r := c.byPod[&c.podsIn[ref.Namespace][i]]
-		if r != nil && podstate.Ready(r.Pod) && labels.ValidatedSetSelector(service.Spec.Selector).Matches(labels.Set(r.Labels)) {
-			servers = append(servers, r)
+// checkDeletions returns the pods that admission may keep Terminating, or keep from becoming Ready. An eviction only marks a pod.
+// The kubelet then writes its status and deletes it, and those requests pass admission too.
+func (c *checker) checkDeletions(ctx context.Context, pods []*resident) (findings []finding) {
+	for _, r := range pods {
+		status := admissionRequest{operation: admissionv1.Update, resource: "pods/status", namespace: r.Namespace, labels: r.Labels}
+		for _, rule := range c.rulesFor(ctx, status) {
+			findings = append(findings, unknownFinding("The %s may refuse the status that the kubelet writes for pod %s. Try it with one pod.", rule.name, nameOf(r)).about(r.node, r))
 		}
 	}
-	return servers
+	pods = slices.DeleteFunc(slices.Clone(pods), func(r *resident) bool { return len(c.rulesFor(ctx, deletionOf(r))) == 0 })
+	answers := make([]error, len(pods))
+	workqueue.ParallelizeUntil(ctx, dryRunsAtOnce, len(pods), func(i int) { answers[i] = c.tryRemoval(ctx, pods[i], deletionOf(pods[i])) })
+	for i, r := range pods {
+		findings = append(findings, findingsFor(pods[i:i+1], c.judgeDeletion(ctx, r, answers[i])...)...)
+	}
+	return findings
+}
+
+// judgeDeletion finds no refusal certain, since the kubelet is another user.
+func (c *checker) judgeDeletion(ctx context.Context, r *resident, answer error) []finding {
+	step := "the kubelet's deletion of pod " + nameOf(r)
+	switch {
+	case errors.Is(answer, errNotTried):
+		return c.untriedRules(ctx, deletionOf(r), step)
+	case answer == nil, apierrors.IsNotFound(answer) && !kube.RefusedByAdmission(answer):
+		return c.rulesAboutUser(ctx, deletionOf(r), step)
+	case isRefusedByAssent(answer):
+		return c.hiddenRules(ctx, deletionOf(r), step)
+	}
+	return []finding{unknownFinding("Pod %s may stay Terminating, since its deletion is refused: %.400s. Exempt the kubelets from that rule.", nameOf(r), answer)}
 }

@@ -27,8 +27,24 @@ func creationOf(pod *corev1.Pod) admissionRequest {
 	return admissionRequest{operation: admissionv1.Create, resource: "pods", namespace: pod.Namespace, labels: pod.Labels}
 }
 
-func (c *checker) tryCreation(ctx context.Context, pod *corev1.Pod) error {
-	return c.tryDryRun(ctx, "pods", pod.Namespace, func(ctx context.Context) error { return c.server.Create(ctx, pod.DeepCopy(), client.DryRunAll) })
+// tryCreation makes the dry run of the group's successor. If that comes from a template, it replaces it with the admitted pod.
+func (c *checker) tryCreation(ctx context.Context, g *replicaGroup) error {
+	pod := g.successor.DeepCopy()
+	create := func(ctx context.Context) error { return c.server.Create(ctx, pod, client.DryRunAll) }
+	answer := c.tryDryRun(ctx, "pods", pod.Namespace, create)
+	if !g.isFromTemplate {
+		return answer
+	}
+	g.isAdmitted = answer == nil
+	if apierrors.IsAlreadyExists(answer) { // only a pod with a free name is returned
+		pod.GenerateName = pod.Name + "-"
+		pod.Name = ""
+		g.isAdmitted = c.tryDryRun(ctx, "pods", pod.Namespace, create) == nil
+	}
+	if g.isAdmitted {
+		g.successor = pod
+	}
+	return answer
 }
 
 // refusedSuccessor returns the finding for a successor that cannot be created.
@@ -46,10 +62,10 @@ func (c *checker) checkCreation(ctx context.Context, g *replicaGroup, answer err
 	case apierrors.HasStatusCause(answer, corev1.NamespaceTerminatingCause):
 		return nil // nobody wants the pods of a deleted namespace
 	case answer == nil, apierrors.IsAlreadyExists(answer): // the name is checked after admission
-		return c.rulesAboutUser(ctx, creationOf(g.successor), step)
+		return append(c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g)...)
 	case apierrors.IsForbidden(answer) && strings.Contains(answer.Error(), "exceeded quota: "):
 		// Quotas come last in admission, and the dry run has counted the old pod too.
-		return append(c.checkLimits(ctx, g), c.rulesAboutUser(ctx, creationOf(g.successor), step)...)
+		return slices.Concat(c.checkLimits(ctx, g), c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g))
 	}
 	f := refusedSuccessor(g, answer.Error())
 	isByRule := kube.RefusedByAdmission(answer) || apierrors.IsInvalid(answer)
@@ -62,6 +78,16 @@ func (c *checker) checkCreation(ctx context.Context, g *replicaGroup, answer err
 		f = unknownFinding("The dry run of a successor for %s has failed: %.400s. See whether its controller can create one.", ownerOf(g.pods[0]), answer)
 	}
 	return []finding{f}
+}
+
+// checkMutations returns a finding if a rule may change a template's pod, and the dry run has not returned that pod.
+func (c *checker) checkMutations(ctx context.Context, g *replicaGroup) []finding {
+	rules := c.rulesFor(ctx, creationOf(g.successor))
+	at := slices.IndexFunc(rules, func(rule admissionRule) bool { return rule.mutates })
+	if at < 0 || g.isAdmitted || !g.isFromTemplate {
+		return nil
+	}
+	return []finding{unknownFinding("The %s may change the successors of %s, and no dry run has shown how. Try it with one pod.", rules[at].name, ownerOf(g.pods[0]))}
 }
 
 // admissionReferences returns the objects without which admission refuses the pod.
@@ -103,10 +129,7 @@ func (c *checker) checkLimits(ctx context.Context, g *replicaGroup) (findings []
 	namespace := g.successor.Namespace
 	ranges, _ := c.objects.need(ctx, "LimitRanges", &corev1.LimitRangeList{}, namespace)
 	quotas, _ := c.objects.need(ctx, "ResourceQuotas", &corev1.ResourceQuotaList{}, namespace)
-	pod := withDefaultRequests(g.successor)
-	for _, o := range ranges.byNamespace[namespace] {
-		applyDefaults(o.(*corev1.LimitRange), pod)
-	}
+	pod := c.withDefaultResources(ctx, g.successor)
 	for _, o := range ranges.byNamespace[namespace] {
 		if name := outOfRange(o.(*corev1.LimitRange), pod); name != "" {
 			findings = append(findings, refusedSuccessor(g, fmt.Sprintf("its %s is outside LimitRange %s", name, o.GetName())))
@@ -124,6 +147,16 @@ func (c *checker) checkLimits(ctx context.Context, g *replicaGroup) (findings []
 		}
 	}
 	return findings
+}
+
+// withDefaultResources returns a copy of the pod with the requests and limits that the API server and the LimitRanges add.
+func (c *checker) withDefaultResources(ctx context.Context, pod *corev1.Pod) *corev1.Pod {
+	ranges, _ := c.objects.need(ctx, "LimitRanges", &corev1.LimitRangeList{}, pod.Namespace)
+	pod = withDefaultRequests(pod)
+	for _, o := range ranges.byNamespace[pod.Namespace] {
+		applyDefaults(o.(*corev1.LimitRange), pod)
+	}
+	return pod
 }
 
 func applyDefaults(limits *corev1.LimitRange, pod *corev1.Pod) {

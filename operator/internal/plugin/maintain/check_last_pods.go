@@ -18,7 +18,8 @@ import (
 func (u *Upgrade) lastPodObstacles(ctx context.Context, node string, skipped map[upgrade.Workload]int) (sentences []string, err error) {
 	s := u.lastSurvey
 	last := slices.DeleteFunc(slices.Clone(s.on[node]), func(r *resident) bool { return !podstate.Ready(r.Pod) || !s.hasReadyPodsOnlyOn(r, node) })
-	c := &checker{survey: s, objects: newObjectCache(u.Client, false), server: u.DryRuns}
+	c := u.newChecker(s)
+	c.objects.readsAllNamespaces = false
 	doubts := map[string]string{}
 	for _, f := range c.checkSuccessors(ctx, last) {
 		switch {

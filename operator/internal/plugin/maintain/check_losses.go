@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// checkLosses returns a note for each pod whose work the drain ends for good. The run does not wait for such a pod.
+// checkLosses returns a finding for each pod whose work the drain ends for good. With --force, the user has accepted that for a pod without a controller.
 func (c *checker) checkLosses(ctx context.Context, pods []*resident) (findings []finding) {
 	for _, r := range pods {
 		switch {
@@ -19,6 +19,7 @@ func (c *checker) checkLosses(ctx context.Context, pods []*resident) (findings [
 			findings = append(findings, f.about(r.node, r))
 		case r.isControlledBy("Job") && c.failsItsJob(ctx, r):
 			f := noteFinding("The eviction of pod %s fails its Job, whose backoffLimit allows no further failure. Let the Job end first.", nameOf(r))
+			f.Unknown = !c.notInstalled // the run stops after that, and kubectl drain ends
 			findings = append(findings, f.about(r.node, r))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
@@ -16,41 +17,26 @@ import (
 	"assent.dev/assent/operator/internal/model/storage"
 )
 
-// checkScheduler returns a finding if more decides about the successor's node than the filters that the rehearsals know.
-func checkScheduler(g *replicaGroup) []finding {
-	spec := &g.successor.Spec
-	var unjudged string
-	switch {
-	case spec.SchedulerName != "" && spec.SchedulerName != corev1.DefaultSchedulerName:
-		unjudged = "the scheduler " + spec.SchedulerName
-	case len(spec.SchedulingGates) > 0:
-		unjudged = "the scheduling gate " + spec.SchedulingGates[0].Name
-	case len(spec.ResourceClaims) > 0:
-		unjudged = "the resource claim " + spec.ResourceClaims[0].Name
-	default:
-		return nil
-	}
-	return []finding{unknownFinding("Whether the successors of %s get a node depends on %s, which Assent does not judge. Try it with one pod.", ownerOf(g.pods[0]), unjudged)}
-}
-
 // checkFit returns a finding if the pod's successor may not get a node, even once its own is back.
 func (c *checker) checkFit(r *resident) []finding {
 	own := c.byName[r.node]
-	if c.nodesUnknown || r.hasNodeInTemplate() || r.getsNewVolumes || !podstate.Ready(r.Pod) || (!r.hasNewTemplate && r.isEligibleFor(own)) {
+	if c.nodesUnknown || r.hasNodeInTemplate() || r.getsNewVolumes || !podstate.Ready(r.Pod) || (!r.hasNewTemplate && !r.isChanged && r.isEligibleFor(own)) {
 		return nil
 	}
 	left := newMoves()
 	left.to[r] = nil
-	left.requestedOn(own).subtract(r.occupies)
-	allowed := c.placementRules(r, left)
-	mayFitLater := !r.hasNewTemplate && storage.PodSelects(r.Pod, own) // a taint may pass
-	for _, n := range r.eligible {
-		if _, short := c.roomAfter(r, n, r.preemptsBelow(), left); short == "" && allowed(n) && (n == own || isOpenOrReturns(n)) {
-			return nil
-		}
-		mayFitLater = mayFitLater || c.allocatable[n.Name].covers(r.requests)
+	left.requestedOn(own).Subtract(r.occupies)
+	c.computeConstraints(r)
+	candidates := r.eligibleNodes(0, 1, func(n *corev1.Node) bool { return n == own || isOpenOrReturns(n) })
+	if len(c.filterNodes(r, candidates, r.preemptsBelow(), left, 1)) > 0 {
+		return nil
 	}
+	mayFitLater := !r.hasNewTemplate && !r.isChanged && storage.PodSelects(r.Pod, own) // a taint may pass
+	mayFitLater = mayFitLater || slices.ContainsFunc(r.eligible, func(n *corev1.Node) bool { return c.allocatable[n.Name].Covers(r.requests) })
 	why := "its node no longer allows it"
+	if r.isChanged {
+		why = "it gets other requests or node rules than the pod has"
+	}
 	if r.hasNewTemplate {
 		why = "its StatefulSet has a newer template"
 	}
@@ -72,45 +58,89 @@ func (c *checker) checkAffinity(r *resident) []finding {
 	return []finding{f}
 }
 
-// checkVolumes returns a finding for each PVC that the successor cannot mount again.
-func (c *checker) checkVolumes(r *resident) (findings []finding) {
-	if c.csiNodesUnknown && slices.ContainsFunc(r.volumes, func(v *corev1.PersistentVolume) bool { return v.Spec.CSI != nil }) {
-		c.objects.noteGap("CSINodes")
+// checkPlatform returns a finding if the successor may get a node with an OS or a CPU on which no pod of its workload is Ready.
+// The scheduler does not look at what an image is built for.
+func (c *checker) checkPlatform(r *resident) []finding {
+	platformOf := func(n *corev1.Node) string {
+		return n.Labels[corev1.LabelOSStable] + "/" + n.Labels[corev1.LabelArchStable]
 	}
-	for _, v := range r.Spec.Volumes {
-		if v.PersistentVolumeClaim == nil {
-			continue
-		}
-		name := r.Namespace + "/" + v.PersistentVolumeClaim.ClaimName
-		switch {
-		case c.pvcsUnknown:
-			c.objects.noteGap("PersistentVolumeClaims")
-		case !c.deletedPVCs[name] || r.member != nil: // the operator holds the pods of its own sets
-		case r.isControlledBy("ReplicaSet"), r.isControlledBy("Job"):
-			findings = append(findings, blockingFinding("PVC %s is being deleted, so the successor of pod %s cannot mount it. Save its data, and create it again.", name, nameOf(r)))
-		default:
-			findings = append(findings, unknownFinding("PVC %s is being deleted, so the successor of pod %s starts without its data, or not at all. Save that data first.", name, nameOf(r)))
+	own := platformOf(c.byName[r.node])
+	isOther := func(n *corev1.Node) bool { return platformOf(n) != own }
+	if c.findEligible(r, own, isOther) == nil {
+		return nil
+	}
+	proven := []string{own}
+	for _, other := range c.byWorkload[r.workloadID()] {
+		if platform := platformOf(c.byName[other.node]); podstate.Ready(other.Pod) && !slices.Contains(proven, platform) {
+			proven = append(proven, platform)
 		}
 	}
-	return findings
+	n := c.findEligible(r, strings.Join(proven, " "), func(n *corev1.Node) bool { return !slices.Contains(proven, platformOf(n)) })
+	if n == nil {
+		return nil
+	}
+	return []finding{unknownFinding("The successors of %s may get node %s, and none of its pods runs on %s. Check its images, or give it a nodeSelector.",
+		ownerOf(r), n.Name, platformOf(n))}
+}
+
+// startFailureOf returns why the kubelet cannot start one of the pod's containers, or "".
+func startFailureOf(pod *corev1.Pod) string {
+	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if waiting := status.State.Waiting; waiting != nil && waiting.Reason != "ContainerCreating" && waiting.Reason != "PodInitializing" {
+			return waiting.Reason
+		}
+	}
+	return ""
+}
+
+// checkSiblings returns a finding if a pod of the group's workload does not start, since a Ready pod's successor may fail alike.
+func (c *checker) checkSiblings(g *replicaGroup) []finding {
+	if !slices.ContainsFunc(g.pods, func(r *resident) bool { return podstate.Ready(r.Pod) }) {
+		return nil
+	}
+	for _, other := range c.byWorkload[g.pods[0].workloadID()] {
+		why := startFailureOf(other.Pod)
+		if why == "" && other.Status.Phase == corev1.PodPending && c.isUnhealthy(other.Pod) {
+			why = "Pending on its node"
+		}
+		if why != "" && other.member == nil { // its policy judges a guarded pod's members
+			return []finding{unknownFinding("Pod %s does not start (%s), and the successors of its workload's other pods may not either. Repair it first.", nameOf(other), why)}
+		}
+	}
+	return nil
 }
 
 // checkStart returns why the kubelet may not start the successor.
 func (c *checker) checkStart(ctx context.Context, g *replicaGroup) []finding {
-	findings := c.checkReferences(ctx, g, kubeletReferences(g.successor))
+	findings := append(c.checkReferences(ctx, g, kubeletReferences(g.successor)), c.checkSiblings(g)...)
+	for _, secret := range g.successor.Spec.ImagePullSecrets {
+		ref := reference{kind: corev1.SchemeGroupVersion.WithKind("Secret"), namespace: g.successor.Namespace, name: secret.Name}
+		if _, isMissing := c.missingPartOf(ctx, ref); isMissing {
+			findings = append(findings, unknownFinding("The successors of %s may not pull their images, because Secret %s does not exist. Create it again, or remove it from imagePullSecrets.",
+				ownerOf(g.pods[0]), secret.Name))
+		}
+	}
 	first := g.pods[0]
 	for _, container := range containersOf(g.successor) {
 		runsIt := func(r *resident) bool {
-			return podstate.Ready(r.Pod) && slices.ContainsFunc(containersOf(r.Pod), func(c *corev1.Container) bool { return c.Image == container.Image })
+			return podstate.Ready(r.Pod) && slices.ContainsFunc(containersOf(r.Pod), func(ran *corev1.Container) bool { return startsAlike(container, ran) })
 		}
 		switch {
 		case container.ImagePullPolicy == corev1.PullNever && !c.allNodesList(first, container.Image):
 			findings = append(findings, unknownFinding("%s never pulls the image %s, and some nodes do not list it. Check that each node has it.", ownerOf(first), container.Image))
 		case first.hasNewTemplate && !slices.ContainsFunc(c.byWorkload[first.workloadID()], runsIt):
-			findings = append(findings, unknownFinding("The drain updates %s to the image %s, which none of its pods has run. Try it with one pod.", ownerOf(first), container.Image))
+			findings = append(findings, unknownFinding("The drain updates %s to a container with the image %s that none of its pods has run in that form. Try it with one pod.", ownerOf(first), container.Image))
 		}
 	}
 	return findings
+}
+
+// startsAlike reports whether a container that has run has all that the next one has. Resources are judged apart, and admission adds mounts.
+func startsAlike(next, ran *corev1.Container) bool {
+	compared := *next
+	compared.Resources = corev1.ResourceRequirements{}
+	compared.VolumeMounts = nil
+	return equality.Semantic.DeepDerivative(compared, *ran)
 }
 
 // allNodesList reports whether each node that may get the pod's successor has the image in its status. That has full names.

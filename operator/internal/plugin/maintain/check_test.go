@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,7 +32,9 @@ type checked struct {
 	objects   []client.Object
 	replicas  int32
 	// These are the answers to dry runs.
-	creation, eviction, binding, cordon error
+	creation, eviction, deletion, binding, cordon error
+	// mutate is what admission does to a pod.
+	mutate func(*corev1.PodSpec)
 	// forbidden is a kind that the user may not list.
 	forbidden string
 }
@@ -53,8 +56,14 @@ func (c *checked) client() client.Client {
 	noEvents := func(client.Object) []string { return nil }
 	builder := fake.NewClientBuilder().WithIndex(&corev1.Event{}, "reason", noEvents).WithIndex(&corev1.Event{}, "involvedObject.uid", noEvents)
 	return builder.WithReturnManagedFields().WithObjects(append(c.objects, c.namespace, set)...).WithInterceptorFuncs(interceptor.Funcs{
-		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+		Create: func(_ context.Context, _ client.WithWatch, pod client.Object, _ ...client.CreateOption) error {
+			if c.mutate != nil && c.creation == nil {
+				c.mutate(&pod.(*corev1.Pod).Spec)
+			}
 			return c.creation
+		},
+		Delete: func(context.Context, client.WithWatch, client.Object, ...client.DeleteOption) error {
+			return c.deletion
 		},
 		SubResourceCreate: func(_ context.Context, _ client.Client, subresource string, _, _ client.Object, _ ...client.SubResourceCreateOption) error {
 			return map[string]error{"eviction": c.eviction, "binding": c.binding}[subresource]
@@ -188,6 +197,7 @@ func TestCheckCreation(t *testing.T) {
 		"a deleted PriorityClass":     {func(c *checked) { c.pod.Spec.PriorityClassName = "high" }, Blocks, "PriorityClass high does not exist"},
 		"a LimitRange that serves the quota": {func(c *checked) {
 			c.addQuota("requests.memory", "1Gi", "0")
+			c.Nodes[0].Status.Allocatable["memory"] = resource.MustParse("1Gi")
 			item := corev1.LimitRangeItem{Type: corev1.LimitTypeContainer, DefaultRequest: corev1.ResourceList{"memory": resource.MustParse("1Mi")}}
 			c.objects = append(c.objects, &corev1.LimitRange{ObjectMeta: inShop("small"), Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{item}}})
 		}, Ends, ""},
@@ -227,9 +237,9 @@ func TestCheckEviction(t *testing.T) {
 		"a webhook": {denied("virt.example.com"), Unknown, "virt.example.com"},
 		"the Drain Cleaner": {func(c *checked) {
 			denied("strimzi-drain-cleaner.strimzi.io")(c)
-			c.addPods("strimzi", 1, "b1")[0].Labels["strimzi.io/kind"] = "cluster-operator"
+			c.addOperator(strimziOperator, "b1")
 		}, Ends, "has the pod moved"},
-		"the Drain Cleaner alone":     {denied("strimzi-drain-cleaner.strimzi.io"), Unknown, "no Cluster Operator"},
+		"the Drain Cleaner alone":     {denied("strimzi-drain-cleaner.strimzi.io"), Unknown, "no Ready pod of it"},
 		"a webhook without a dry run": {func(c *checked) { c.addWebhook("a.example.com", "pods/eviction") }, Unknown, "may refuse the eviction"},
 		"a long grace period":         {func(c *checked) { c.pod.Spec.TerminationGracePeriodSeconds = new(int64(7200)) }, Unknown, "Raise --deadline"},
 	})
@@ -306,7 +316,7 @@ func TestCheckStart(t *testing.T) {
 			c.useSecret("login")
 			c.forbidden = "Secret"
 		}, Unknown, "may not list Secrets. Ask for the ClusterRole assent-forecast-secrets in namespace shop."},
-		"another scheduler":        {func(c *checked) { c.pod.Spec.SchedulerName = "volcano" }, Unknown, "volcano"},
+		"another scheduler":        {func(c *checked) { c.pod.Spec.SchedulerName = "volcano" }, Unknown, "schedulerName"},
 		"a label that no node has": {func(c *checked) { c.pod.Spec.NodeSelector = map[string]string{"disk": "ssd"} }, Blocks, "fits no node"},
 		"a pinned pod on a node with a full disk": {func(c *checked) {
 			c.addVolumes(c.Pods, corev1.LabelHostname)
@@ -415,6 +425,7 @@ func TestCheckLosses(t *testing.T) {
 			findings, err := (&Upgrade{Client: c.client()}).newChecker(c.survey(t)).checkNodes(t.Context(), []string{"a1"})
 			require.NoError(t, err)
 			requireFinding(t, test.want, findings)
+			require.Equal(t, strings.Contains(test.want, "its Job"), verdictOf(findings) == Unknown)
 		})
 	}
 }

@@ -122,7 +122,7 @@ func (u *Upgrade) Forecast(ctx context.Context, d DryRun) (Verdict, error) {
 }
 
 func (u *Upgrade) newChecker(s *survey) *checker {
-	c := &checker{survey: s, objects: newObjectCache(u.Client, true), server: u.DryRuns}
+	c := &checker{survey: s, objects: newObjectCache(u.Client, true), server: u.DryRuns, found: map[nodeSearch]*corev1.Node{}}
 	if !s.notInstalled { // kubectl drain has no deadline
 		c.deadline = u.Deadline
 	}

@@ -16,6 +16,8 @@ type poolRehearsal struct {
 	stranded   []*resident
 	isStranded map[*resident]bool
 	whyNoNode  string
+	// ofReturns has the returnFindings of the emptied nodes.
+	ofReturns []finding
 }
 
 // roomFindings returns the obstacles that depend on where pods are. The simulation has to assume where pods land. So a node is known to block
@@ -25,7 +27,7 @@ func (s *survey) roomFindings(nodes []string, startingIsUp bool) (findings []fin
 	p.isStranded = map[*resident]bool{}
 	var pending []string
 	for _, node := range nodes {
-		p.present[node] = s.movingObstaclesOn(node, startingIsUp)
+		p.present[node] = p.outlookFor(node)
 		p.later[node] = p.present[node]
 		if !anyBlocks(s.fixedObstaclesOn(node)) && !s.nodesUnknown {
 			pending = append(pending, node)
@@ -43,13 +45,18 @@ func (s *survey) roomFindings(nodes []string, startingIsUp bool) (findings []fin
 		findings = append(findings, noteFinding("No other node can take %s (%s). Such a pod is down until its node returns, unless a node is added.",
 			listPods(p.stranded), p.whyNoNode))
 	}
-	return findings
+	return append(findings, p.ofReturns...)
+}
+
+// outlookFor returns what the node's drain would meet, and do to other pods, with the pods where they are now.
+func (p *poolRehearsal) outlookFor(node string) []finding {
+	return append(p.movingObstaclesOn(node, p.startingIsUp), p.preemptionsOn(node)...)
 }
 
 // tryToEmpty moves the node's pods, unless something blocks that. It reports whether it has.
 func (p *poolRehearsal) tryToEmpty(node string) bool {
 	if p.hasMoved {
-		p.later[node] = p.movingObstaclesOn(node, p.startingIsUp)
+		p.later[node] = p.outlookFor(node)
 	}
 	if anyBlocks(p.later[node]) {
 		return false
@@ -62,6 +69,7 @@ func (p *poolRehearsal) tryToEmpty(node string) bool {
 			p.whyNoNode = cmp.Or(p.whyNoNode, r.whyNoNode)
 		}
 	}
+	p.ofReturns = append(p.ofReturns, p.returnFindings(node, moves)...)
 	p.applyMoves(moves)
 	p.hasMoved = true
 	return true

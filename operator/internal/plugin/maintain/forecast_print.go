@@ -65,7 +65,7 @@ func (f forecast) printAllFindings(out io.Writer) {
 	}
 }
 
-// summary returns each cause, with as many of its owners as fit the screen, and at least one.
+// summary returns each cause, with as many of its owners as fit the screen. If not even one does, each cause gets one line.
 func (f forecast) summary() string {
 	var out strings.Builder
 	for maxOwners := severities[0].maxOwners; maxOwners > 0; maxOwners-- {
@@ -77,11 +77,42 @@ func (f forecast) summary() string {
 			}
 		}
 		if strings.Count(out.String(), "\n") <= summaryLines {
-			break
+			return out.String()
 		}
 	}
-	return out.String()
+	return f.shortSummary()
 }
+
+// shortSummary returns a line for each of the worst causes, and for the local disks in any case. It counts the other causes.
+func (f forecast) shortSummary() string {
+	var lines []string
+	omitted := map[Verdict]int{}
+	for _, s := range severities {
+		for _, ofCause := range byCauseAndOwner(f.findingsWith(s.verdict)) {
+			if len(lines) >= summaryLines-2 && ofCause[0].cause != onlyCopyText {
+				omitted[s.verdict]++
+				continue
+			}
+			var owners []string
+			for _, group := range ofCause {
+				owners = append(owners, group.Owners...)
+			}
+			line := s.prefix + ofCause[0].oneLine()
+			if len(owners) > 0 {
+				line += " Owner: " + listNames(slices.Compact(slices.Sorted(slices.Values(owners))))
+			}
+			lines = append(lines, line)
+		}
+	}
+	last := "-o wide shows all."
+	if len(omitted) > 0 {
+		last = fmt.Sprintf("Further causes: %d that block, %d unknown, %d notes. %s", omitted[Blocks], omitted[Unknown], omitted[Ends], last)
+	}
+	return strings.Join(append(lines, last), "\n") + "\n"
+}
+
+// oneLine returns the message without the line breaks that a webhook's part may have.
+func (f finding) oneLine() string { return strings.Join(strings.Fields(f.Message), " ") }
 
 // headline returns the verdict and the counts.
 func (f forecast) headline() string {
@@ -174,7 +205,7 @@ func (s severity) printCause(out io.Writer, ofCause []*ownedFindings) {
 }
 
 func (g ownedFindings) printTo(out io.Writer, prefix string) {
-	fmt.Fprintln(out, prefix+strings.Join(strings.Fields(g.Message), " ")) // a webhook's message may have several lines
+	fmt.Fprintln(out, prefix+g.oneLine())
 	switch {
 	case len(g.Owners) > 0 && len(g.nodes) > 0:
 		fmt.Fprintf(out, "  Owner: %s, on %s\n", listNames(g.Owners), listNames(g.nodes))

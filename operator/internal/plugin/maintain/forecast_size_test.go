@@ -131,14 +131,17 @@ func TestForecastFitsOneScreen(t *testing.T) {
 }
 
 func TestForecastWithManyCauses(t *testing.T) {
-	var f forecast
-	for cause := range 6 {
-		for owner := range 10 {
-			f.Findings = append(f.Findings, finding{Blocks: true, Message: fmt.Sprint("cause ", cause), Owners: []string{fmt.Sprint(owner)}, cause: fmt.Sprint(cause)})
+	for causes, says := range map[int]string{6: "cause 5", 18: "cause 17 Owner: 0, 1, 2 and 7 more", 40: "Further causes: 22 that block, 0 unknown, 0 notes."} {
+		f := forecast{Findings: []finding{noteFinding(onlyCopyText, "a1", "PVC shop/data")}}
+		for cause := range causes {
+			for owner := range 10 {
+				f.Findings = append(f.Findings, finding{Blocks: true, Message: fmt.Sprint("cause ", cause), Owners: []string{fmt.Sprint(owner)}, cause: fmt.Sprint(cause)})
+			}
 		}
+		require.LessOrEqual(t, strings.Count(f.summary(), "\n"), summaryLines)
+		require.Contains(t, f.summary(), says)
+		require.Contains(t, f.summary(), "only copy of PVC shop/data")
 	}
-	require.LessOrEqual(t, strings.Count(f.summary(), "\n"), summaryLines)
-	require.Contains(t, f.summary(), "cause 5")
 }
 
 // withMoreRules gives all workloads the label of one chart, a spread over zones, and a leader. Those without a local disk get a zonal one.

@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
@@ -32,6 +33,9 @@ type ownerFields struct {
 		Conditions []metav1.Condition `json:"conditions"`
 	} `json:"status"`
 }
+
+// groupsThatCountPods are the API groups in which spec.replicas is the number of pods. Elsewhere it may be that of one shard.
+var groupsThatCountPods = []string{corev1.GroupName, appsv1.GroupName, v1alpha1.GroupVersion.Group}
 
 // readOwners reads the objects of the workloads. If the user may not read one, the run waits for all its pods.
 func (u *Upgrade) readOwners(ctx context.Context, workloads []upgrade.Workload) (map[upgrade.Workload]upgrade.Owner, error) {
@@ -51,6 +55,9 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 	object.SetAPIVersion(w.APIVersion)
 	object.SetKind(w.Kind)
 	err = u.Client.Get(ctx, client.ObjectKey{Namespace: w.Namespace, Name: w.Name}, object)
+	if apierrors.IsNotFound(err) && w.Kind == "Deployment" {
+		return u.readOrphanedReplicaSets(ctx, w)
+	}
 	if apierrors.IsNotFound(err) || object.GetDeletionTimestamp() != nil {
 		return upgrade.Owner{Replicas: new(0)}, nil
 	}
@@ -61,8 +68,13 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &fields) != nil {
 		fields = ownerFields{} // a custom resource may use these names for something else
 	}
-	owner.Replicas = fields.Spec.Replicas
+	if slices.Contains(groupsThatCountPods, object.GroupVersionKind().Group) {
+		owner.Replicas = fields.Spec.Replicas
+	}
 	if w.Kind == "Job" {
+		if c := meta.FindStatusCondition(fields.Status.Conditions, string(batchv1.JobFailed)); c != nil && c.Status == metav1.ConditionTrue {
+			return upgrade.Owner{Error: "the Job has failed: " + c.Message}, nil
+		}
 		owner.Replicas = new(fields.podsOfJob())
 	}
 	if c := meta.FindStatusCondition(fields.Status.Conditions, string(appsv1.DeploymentReplicaFailure)); c != nil && c.Status == metav1.ConditionTrue {
@@ -73,13 +85,33 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 	return owner, err
 }
 
+// readOrphanedReplicaSets returns the sum of the ReplicaSets that outlive a Deployment, as after kubectl delete --cascade=orphan.
+func (u *Upgrade) readOrphanedReplicaSets(ctx context.Context, w upgrade.Workload) (upgrade.Owner, error) {
+	sets := &appsv1.ReplicaSetList{}
+	if err := u.Client.List(ctx, sets, client.InNamespace(w.Namespace)); err != nil {
+		return upgrade.Owner{}, err
+	}
+	owner := upgrade.Owner{Replicas: new(0)}
+	for _, set := range sets.Items {
+		if set.DeletionTimestamp != nil || set.Name != w.Name+"-"+set.Spec.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey] {
+			continue
+		}
+		*owner.Replicas += int(ptr.Deref(set.Spec.Replicas, 1))
+		for _, c := range set.Status.Conditions {
+			if c.Type == appsv1.ReplicaSetReplicaFailure && c.Status == corev1.ConditionTrue {
+				owner.Error = c.Message
+			}
+		}
+	}
+	return owner, nil
+}
+
 // podsOfJob returns how many pods a Job still runs at once, as in Kubernetes' page "Jobs".
 func (f ownerFields) podsOfJob() int {
-	hasEnded := meta.IsStatusConditionTrue(f.Status.Conditions, string(batchv1.JobComplete)) ||
-		meta.IsStatusConditionTrue(f.Status.Conditions, string(batchv1.JobFailed))
+	isComplete := meta.IsStatusConditionTrue(f.Status.Conditions, string(batchv1.JobComplete))
 	parallelism := ptr.Deref(f.Spec.Parallelism, 1)
 	switch {
-	case hasEnded || f.Spec.Suspend:
+	case isComplete || f.Spec.Suspend:
 		return 0
 	case f.Spec.Completions != nil:
 		return min(parallelism, *f.Spec.Completions-f.Status.Succeeded)

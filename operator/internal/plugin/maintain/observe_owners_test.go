@@ -8,6 +8,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -17,6 +18,8 @@ import (
 func TestReadOwners(t *testing.T) {
 	named := metav1.ObjectMeta{Namespace: "shop", Name: "web", UID: "web"}
 	failure := appsv1.DeploymentCondition{Type: appsv1.DeploymentReplicaFailure, Status: corev1.ConditionTrue, Message: "failed quota"}
+	orphan := &appsv1.ReplicaSet{ObjectMeta: inShop("web-5d8f"), Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(3))}}
+	orphan.Spec.Template.Labels = map[string]string{appsv1.DefaultDeploymentUniqueLabelKey: "5d8f"}
 	job := func(status batchv1.JobStatus) []client.Object {
 		return []client.Object{&batchv1.Job{ObjectMeta: named, Spec: batchv1.JobSpec{Parallelism: new(int32(3)), Completions: new(int32(5))}, Status: status}}
 	}
@@ -32,10 +35,16 @@ func TestReadOwners(t *testing.T) {
 			&appsv1.StatefulSet{ObjectMeta: named, Spec: appsv1.StatefulSetSpec{Replicas: new(int32(2))}},
 			&corev1.Event{ObjectMeta: named, InvolvedObject: corev1.ObjectReference{UID: "web"}, Reason: "FailedCreate", Message: "violates PodSecurity"},
 		}, upgrade.Owner{Replicas: new(2), Error: "violates PodSecurity"}},
+		"an orphaned ReplicaSet": {"apps/v1", "Deployment", []client.Object{orphan}, upgrade.Owner{Replicas: new(3)}},
+		"replicas of unknown meaning": {"example.com/v1", "Shards", []client.Object{&unstructured.Unstructured{Object: map[string]any{
+			"apiVersion": "example.com/v1", "kind": "Shards", "metadata": map[string]any{"namespace": "shop", "name": "web"}, "spec": map[string]any{"replicas": int64(1)},
+		}}}, upgrade.Owner{}},
 		"a deleted owner":    {"apps/v1", "Deployment", nil, upgrade.Owner{Replicas: new(0)}},
 		"a Job near its end": {"batch/v1", "Job", job(batchv1.JobStatus{Succeeded: 4}), upgrade.Owner{Replicas: new(1)}},
-		"a Job that has ended": {"batch/v1", "Job", job(batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobFailed, Status: corev1.ConditionTrue}}}),
+		"a Job that is complete": {"batch/v1", "Job", job(batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobComplete, Status: corev1.ConditionTrue}}}),
 			upgrade.Owner{Replicas: new(0)}},
+		"a Job that has failed": {"batch/v1", "Job", job(batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobFailed, Status: corev1.ConditionTrue, Message: "backoff"}}}),
+			upgrade.Owner{Error: "the Job has failed: backoff"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			u := &Upgrade{Client: fake.NewClientBuilder().WithObjects(c.objects...).

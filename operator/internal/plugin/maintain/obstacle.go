@@ -56,7 +56,8 @@ type survey struct {
 	statefulPodsIn  map[string][]v1alpha1.StatefulPod
 	pdbIndex        *pdb.Index
 	hasDrainCleaner bool
-	rookOperators   []*resident
+	// operators is the cache of operatorPods.
+	operators map[*operatorPod][]*resident
 	// fixedObstacles is the cache of fixedObstaclesOn.
 	fixedObstacles map[string][]finding
 	// diskIndex is nil until disksOn needs it.
@@ -79,7 +80,7 @@ func newSurvey(state clusterState) *survey {
 		s.podsIn[namespace] = s.Pods[i-len(s.podsIn[namespace]) : i+1]
 	}
 	s.hasDrainCleaner = pdb.DependsOnDrainCleaner(s.pdbs) && slices.ContainsFunc(s.Pods, pdb.IsDrainCleaner)
-	s.rookOperators = slices.DeleteFunc(slices.Clone(s.residents), func(r *resident) bool { return !isRookOperator(r) })
+	s.operators = map[*operatorPod][]*resident{}
 	return s
 }
 

@@ -33,6 +33,8 @@ func (s *survey) lostDisksOn(name string) (findings []finding) {
 	return findings
 }
 
+const onlyCopyText = "The local disk of node %s may have the only copy of %s. It survives a reboot. If your upgrade replaces nodes, add --replaces."
+
 // onlyCopies returns a note for each disk that may have the only copy of its data. Most clouds upgrade a node by replacing it.
 func (s *survey) onlyCopies(nodes []string) (findings []finding) {
 	if s.replaces || s.volumesUnknown {
@@ -53,7 +55,7 @@ func (s *survey) onlyCopiesOn(name string) (findings []finding) {
 		if d.PVC == "" {
 			data = "the hostPath " + d.Path
 		}
-		f := noteFinding("The local disk of node %s may have the only copy of %s. It survives a reboot. If your upgrade replaces nodes, add --replaces.", name, data)
+		f := noteFinding(onlyCopyText, name, data)
 		f = f.about(name, s.podNamed(name, d.Namespace, d.Pod)...)
 		if len(f.Owners) == 0 {
 			f.Owners = []string{data}

@@ -6,6 +6,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"assent.dev/assent/operator/internal/model/nodefit"
 )
 
 // objectIndex finds the objects that belong to a pod.
@@ -16,12 +18,13 @@ type objectIndex struct {
 	statefulSets map[types.UID]*appsv1.StatefulSet
 	// attachLimits has, for each CSI driver that limits its volumes on some node, the limits by node.
 	attachLimits map[corev1.ResourceName]map[string]int64
+	driversOn    map[string][]string
 }
 
 func newObjectIndex(state *clusterState) *objectIndex {
 	index := &objectIndex{
 		volumes: map[string]*corev1.PersistentVolume{}, deletedPVCs: map[string]bool{},
-		statefulSets: map[types.UID]*appsv1.StatefulSet{}, attachLimits: map[corev1.ResourceName]map[string]int64{},
+		statefulSets: map[types.UID]*appsv1.StatefulSet{}, attachLimits: map[corev1.ResourceName]map[string]int64{}, driversOn: map[string][]string{},
 	}
 	for i := range state.volumes {
 		volume := &state.volumes[i]
@@ -39,6 +42,7 @@ func newObjectIndex(state *clusterState) *objectIndex {
 	}
 	for _, n := range state.csiNodes {
 		for _, driver := range n.Spec.Drivers {
+			index.driversOn[n.Name] = append(index.driversOn[n.Name], driver.Name)
 			if driver.Allocatable == nil || driver.Allocatable.Count == nil {
 				continue
 			}
@@ -57,8 +61,8 @@ func attachmentsBy(driver string) corev1.ResourceName {
 	return corev1.ResourceName(corev1.ResourceAttachableVolumesPrefix + driver)
 }
 
-func (x *objectIndex) attachLimitsOf(node string) resources {
-	limits := resources{}
+func (x *objectIndex) attachLimitsOf(node string) nodefit.Resources {
+	limits := nodefit.Resources{}
 	for name, byNode := range x.attachLimits {
 		limit, isLimited := byNode[node]
 		if !isLimited {
@@ -69,8 +73,8 @@ func (x *objectIndex) attachLimitsOf(node string) resources {
 	return limits
 }
 
-func (x *objectIndex) attachmentsOf(volumes []*corev1.PersistentVolume) resources {
-	counts := resources{}
+func (x *objectIndex) attachmentsOf(volumes []*corev1.PersistentVolume) nodefit.Resources {
+	counts := nodefit.Resources{}
 	for _, volume := range volumes {
 		if volume.Spec.CSI != nil && x.attachLimits[attachmentsBy(volume.Spec.CSI.Driver)] != nil {
 			counts[attachmentsBy(volume.Spec.CSI.Driver)]++

@@ -57,6 +57,14 @@ func TestRehearsal(t *testing.T) {
 		c.addPods("filler", 10, "b1")
 		c.addPods("other", 8, "c1")
 	}
+	strandedBeside := func(pendingCPUs int64) func(*surveyed) {
+		return func(c *surveyed) {
+			c.notInstalled = false
+			full(c)
+			c.addPods("web", 6, "a1")
+			c.addPods("pending", pendingCPUs, "a1")[0].Spec.NodeName = ""
+		}
+	}
 	sickFirstOfFour := func(c *surveyed) {
 		pods := c.addPods("db", 1, "b1 c1 a1 a1")
 		eachOf(pods, func(pod *corev1.Pod) { pod.OwnerReferences[0].Kind = "StatefulSet" })
@@ -96,7 +104,23 @@ func TestRehearsal(t *testing.T) {
 				hostPort(pod)
 				pod.Spec.Priority = new(int32(-1))
 			})
+		}, Unknown, "may preempt"},
+		"a successor without a PDB preempts": {func(c *surveyed) {
+			full(c)
+			c.addPods("web", 1, "a1")[0].Spec.Priority = new(int32(1))
+		}, Unknown, "may preempt pod shop/filler-"},
+		"a high priority, and room": {func(c *surveyed) {
+			roomForOne(c)
+			c.addPods("web", 2, "a1")[0].Spec.Priority = new(int32(1))
 		}, Ends, ""},
+		"a high priority that never preempts": {func(c *surveyed) {
+			full(c)
+			spec := &c.addPods("web", 1, "a1")[0].Spec
+			spec.Priority = new(int32(1))
+			spec.PreemptionPolicy = new(corev1.PreemptNever)
+		}, Ends, "down until its node returns"},
+		"a Pending pod takes a stranded one's room": {strandedBeside(6), Unknown, "may not either once it is back"},
+		"a Pending pod leaves it room":              {strandedBeside(4), Ends, ""},
 		"a successor that tolerates the cordon": {func(c *surveyed) {
 			full(c)
 			eachOf(c.addPair("web", 2), func(pod *corev1.Pod) {

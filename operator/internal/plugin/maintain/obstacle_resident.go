@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	resourcehelper "k8s.io/component-helpers/resource"
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/internal/model/draining"
@@ -46,10 +45,12 @@ type resident struct {
 	volumes        []*corev1.PersistentVolume
 	volumesUnknown bool
 	// requests are those of the successor, and occupies those of the pod itself.
-	requests, occupies resources
+	requests, occupies nodefit.Resources
 	// statefulSet is nil unless one controls the pod. If hasNewTemplate is true, Pod has the placement rules of its template.
 	statefulSet    *appsv1.StatefulSet
 	hasNewTemplate bool
+	// isChanged is true if adoptPlacement has changed requests or eligible.
+	isChanged bool
 
 	// pdbs and replicas are the caches of pdbsOf and replicasOf.
 	pdbs     []*policyv1.PodDisruptionBudget
@@ -67,7 +68,7 @@ type resident struct {
 }
 
 func newResident(pod *corev1.Pod, member *turn.Member, state *clusterState, index *objectIndex) *resident {
-	r := &resident{Pod: pod, node: pod.Spec.NodeName, member: member, requests: requestsOf(pod)}
+	r := &resident{Pod: pod, node: pod.Spec.NodeName, member: member, requests: nodefit.RequestsOf(pod)}
 	recreated := metav1.GetControllerOfNoCopy(pod) != nil && !belongsToNode(pod)
 	r.successorNeedsNode = recreated && state.drain.drainFinds(r)
 	if member != nil && workload.Of(member.Set).Creates() {
@@ -88,7 +89,7 @@ func newResident(pod *corev1.Pod, member *turn.Member, state *clusterState, inde
 			r.volumesUnknown = true
 		}
 	}
-	r.requests.add(index.attachmentsOf(r.volumes))
+	r.requests.Add(index.attachmentsOf(r.volumes))
 	r.occupies = r.requests
 	if r.isControlledBy("StatefulSet") {
 		r.statefulSet = index.statefulSets[metav1.GetControllerOfNoCopy(pod).UID]
@@ -97,8 +98,8 @@ func newResident(pod *corev1.Pod, member *turn.Member, state *clusterState, inde
 		template := &r.statefulSet.Spec.Template.Spec
 		r.hasNewTemplate = true
 		r.Pod = withPlacementOf(pod, template)
-		r.requests = requestsOf(withDefaultRequests(&corev1.Pod{Spec: *template}))
-		r.requests.add(index.attachmentsOf(r.volumes))
+		r.requests = nodefit.RequestsOf(withDefaultRequests(&corev1.Pod{Spec: *template}))
+		r.requests.Add(index.attachmentsOf(r.volumes))
 	}
 	return r
 }
@@ -227,46 +228,4 @@ func (r *resident) workloadID() string {
 		return nameOf(r)
 	}
 	return string(owner.UID)
-}
-
-// resources are amounts in thousandths of a CPU, and in whole units of all else.
-type resources map[corev1.ResourceName]int64
-
-func resourcesOf(list corev1.ResourceList) resources {
-	amounts := resources{}
-	for name, quantity := range list {
-		amounts[name] = quantity.Value()
-		if name == corev1.ResourceCPU {
-			amounts[name] = quantity.MilliValue()
-		}
-	}
-	return amounts
-}
-
-func (r resources) add(more resources) {
-	for name, amount := range more {
-		r[name] += amount
-	}
-}
-
-func (r resources) subtract(less resources) {
-	for name, amount := range less {
-		r[name] -= amount
-	}
-}
-
-func (r resources) covers(needed resources) bool {
-	for name, amount := range needed {
-		if r[name] < amount {
-			return false
-		}
-	}
-	return true
-}
-
-// requestsOf returns what the scheduler reserves for a pod, including one of the node's pod slots.
-func requestsOf(pod *corev1.Pod) resources {
-	requests := resourcesOf(resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{}))
-	requests[corev1.ResourcePods] = 1
-	return requests
 }

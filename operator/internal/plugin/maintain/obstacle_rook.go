@@ -104,7 +104,9 @@ func (h *pdbHold) rookFinding() *finding {
 	if !isRead || !isPDBOfOSDs(h.pdb) || slices.ContainsFunc(h.pods, hasOtherPDB) {
 		return nil
 	}
-	lacksOperator := func(t *rehearsal) bool { return !slices.ContainsFunc(t.rookOperators, t.isHealthy) }
+	lacksOperator := func(t *rehearsal) bool {
+		return !slices.ContainsFunc(t.operatorPods(rookOperator, h.pdb.Namespace), t.isHealthy)
+	}
 	switch {
 	case doubt != "":
 	case pdb.AllowsNow(t.countedPDB(h.pdb)) == 0:
@@ -121,5 +123,3 @@ func (h *pdbHold) rookFinding() *finding {
 	f.Owners = []string{ownerName("CephCluster", h.pdb.Namespace, metav1.GetControllerOfNoCopy(h.pdb).Name)}
 	return &f
 }
-
-func isRookOperator(r *resident) bool { return r.Labels["app"] == "rook-ceph-operator" }

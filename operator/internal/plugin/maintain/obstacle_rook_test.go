@@ -23,7 +23,7 @@ type rook struct {
 
 func newRook() *rook {
 	c := &rook{surveyed: surveyedNodes("a1 b1"), poolKind: "CephBlockPool"}
-	c.addPods("rook-ceph-operator", 1, "a1")
+	c.addOperator(rookOperator, "a1")
 	c.addVolumes(c.addPair("rook-ceph-osd", 1), corev1.LabelHostname)
 	c.pdbs[0].OwnerReferences = []metav1.OwnerReference{{APIVersion: "ceph.rook.io/v1", Kind: "CephCluster", Name: "ceph", Controller: new(true)}}
 	c.cluster.Spec.DisruptionManagement.ManagesPDBs = true
@@ -64,6 +64,7 @@ func TestRook(t *testing.T) {
 		"an old status":       {func(c *rook) { c.Now = c.Now.Add(time.Hour) }, Unknown, "has not reported"},
 		"a deleted cluster":   {func(c *rook) { c.pdbs[0].OwnerReferences[0].Name = "old" }, Unknown, "is gone"},
 		"no operator":         {func(c *rook) { c.Pods = c.Pods[1:] }, Unknown, "no Ready pod"},
+		"only its label":      {func(c *rook) { c.Pods[0].Spec.Containers[0].Image = "busybox" }, Unknown, "no Ready pod"},
 		"a stranded operator": {func(c *rook) { c.addPods("filler", 10, "b1") }, Unknown, "no Ready pod"},
 		"replaced nodes":      {func(c *rook) { c.replaces = true }, Unknown, "do not come back"},
 		"a team's PDB too":    {func(c *rook) { c.addPDB("rook-ceph-osd", 2, 1).Name = "team" }, Unknown, "CephCluster"},

@@ -3,6 +3,7 @@ package maintain
 import (
 	"cmp"
 	"hash/crc32"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -17,7 +18,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/turn"
 )
 
-// scheduler finds other nodes for the pods of closed ones, by the filters of kube-scheduler. checkScheduler names the pods
+// scheduler finds other nodes for the pods of closed ones, by the filters of kube-scheduler. checkFields names the pods
 // that depend on more.
 type scheduler struct {
 	fit *nodefit.Cluster
@@ -26,7 +27,7 @@ type scheduler struct {
 	residents   []*resident
 	byName      map[string]*corev1.Node
 	on          map[string][]*resident
-	allocatable map[string]resources
+	allocatable map[string]nodefit.Resources
 	byWorkload  map[string][]*resident
 	// unscheduled are the pods without a node. ended has the pods that have ended, by node.
 	unscheduled    []*resident
@@ -35,24 +36,27 @@ type scheduler struct {
 	lowestPriority int32
 	// deletedPVCs has the PVCs that only their pods still keep, as NAMESPACE/NAME.
 	deletedPVCs map[string]bool
+	// driversOn has the CSI drivers of each node.
+	driversOn map[string][]string
 	// nodeList has the same nodes, as they were read.
 	nodeList []corev1.Node
 	// free caches, by node and priority, what is left for a pod that can preempt all below that priority.
-	free map[string]map[int32]resources
+	free map[string]map[int32]nodefit.Resources
 }
 
 func newScheduler(state *clusterState, members []turn.Member) *scheduler {
 	s := &scheduler{
 		byName: map[string]*corev1.Node{}, on: map[string][]*resident{}, byWorkload: map[string][]*resident{},
-		nodeList: state.Nodes, allocatable: map[string]resources{}, free: map[string]map[int32]resources{},
+		nodeList: state.Nodes, allocatable: map[string]nodefit.Resources{}, free: map[string]map[int32]nodefit.Resources{},
 		ended: map[string][]*resident{}, byPod: map[*corev1.Pod]*resident{}, lowestPriority: math.MaxInt32,
 	}
 	index := newObjectIndex(state)
 	s.deletedPVCs = index.deletedPVCs
+	s.driversOn = index.driversOn
 	for i := range state.Nodes {
 		s.nodes = append(s.nodes, &state.Nodes[i])
 		s.byName[state.Nodes[i].Name] = &state.Nodes[i]
-		s.allocatable[state.Nodes[i].Name] = resourcesOf(state.Nodes[i].Status.Allocatable)
+		s.allocatable[state.Nodes[i].Name] = nodefit.ResourcesOf(state.Nodes[i].Status.Allocatable)
 		maps.Copy(s.allocatable[state.Nodes[i].Name], index.attachLimitsOf(state.Nodes[i].Name))
 	}
 	slices.SortFunc(s.nodes, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
@@ -106,24 +110,24 @@ type moves struct {
 	to       map[*resident]*corev1.Node
 	stranded []*resident
 	// requested is the sum of the pods that have arrived, by node.
-	requested map[string]resources
+	requested map[string]nodefit.Resources
 }
 
 func newMoves(closed ...string) *moves {
-	return &moves{closed: closed, to: map[*resident]*corev1.Node{}, requested: map[string]resources{}}
+	return &moves{closed: closed, to: map[*resident]*corev1.Node{}, requested: map[string]nodefit.Resources{}}
 }
 
 func (m *moves) clone() *moves {
-	c := &moves{closed: m.closed, to: maps.Clone(m.to), stranded: slices.Clone(m.stranded), requested: map[string]resources{}}
+	c := &moves{closed: m.closed, to: maps.Clone(m.to), stranded: slices.Clone(m.stranded), requested: map[string]nodefit.Resources{}}
 	for node, requested := range m.requested {
 		c.requested[node] = maps.Clone(requested)
 	}
 	return c
 }
 
-func (m *moves) requestedOn(n *corev1.Node) resources {
+func (m *moves) requestedOn(n *corev1.Node) nodefit.Resources {
 	if m.requested[n.Name] == nil {
-		m.requested[n.Name] = resources{}
+		m.requested[n.Name] = nodefit.Resources{}
 	}
 	return m.requested[n.Name]
 }
@@ -175,7 +179,7 @@ func (s *scheduler) movePods(m *moves, leaving []*resident, open func(*corev1.No
 			continue
 		}
 		m.to[r] = n
-		m.requestedOn(n).add(r.requests)
+		m.requestedOn(n).Add(r.requests)
 	}
 	return m
 }
@@ -250,23 +254,6 @@ func (r *resident) isEligibleFor(n *corev1.Node) bool {
 	return nodefit.Takes(n, r.Pod, r.keptVolumes()...)
 }
 
-// nodeRefusals collects why the nodes that a pod's own spec allows do not take it.
-type nodeRefusals struct {
-	byRule  bool
-	lacking []string
-}
-
-// String returns the reason that came closest to a fit.
-func (r nodeRefusals) String() string {
-	switch {
-	case len(r.lacking) > 0:
-		return "insufficient " + strings.Join(slices.Compact(slices.Sorted(slices.Values(r.lacking))), ", ")
-	case r.byRule:
-		return "pod affinity or anti-affinity, a host port or a topology spread rules out the open nodes"
-	}
-	return "its node selector, tolerations and volumes fit no open node"
-}
-
 // nodeOf returns where the pod is after the moves so far, or nil.
 func (s *scheduler) nodeOf(r *resident, m *moves) *corev1.Node {
 	n, left := m.to[r]
@@ -302,86 +289,92 @@ func greatestCommonDivisor(a, b int) int {
 }
 
 // bestNode returns the node that the pod would go to. If there is none, it returns nil and sets whyNoNode. Like kube-scheduler by default, it
-// prefers a node with few pods of the same workload, and then one with much room.
+// prefers a node with few pods of the same workload, and then one with much room. It preempts only if no node has room.
 func (s *scheduler) bestNode(r *resident, isTarget func(*corev1.Node) bool, m *moves) *corev1.Node {
-	var refusals nodeRefusals
-	r.whyNoNode = refusals.String()
+	r.whyNoNode = nodefit.Refusals{}.String()
 	s.computePinned(r)
 	if r.pinned {
 		return nil
 	}
-	allowed := s.placementRules(r, m)
+	s.computeConstraints(r)
+	first, step := r.scanOrder()
+	candidates := r.eligibleNodes(first, step, isTarget)
+	priority := int32(math.MinInt32)
+	fitting := s.filterNodes(r, candidates, priority, m, maxCompared)
+	if len(fitting) == 0 && r.preemptsBelow() > s.lowestPriority {
+		priority = r.preemptsBelow()
+		fitting = s.filterNodes(r, candidates, priority, m, maxCompared)
+	}
+	if len(fitting) == 0 {
+		return nil
+	}
 	siblings := map[*corev1.Node]int{}
 	for _, other := range s.byWorkload[r.workloadID()] {
 		siblings[s.nodeOf(other, m)]++
 	}
-	var best *corev1.Node
-	var bestRoom float64
-	first, step := r.scanOrder()
-	fitting := 0
-	for i := 0; i < len(r.eligible) && fitting < maxCompared; i++ {
-		n := r.eligible[(first+i*step)%len(r.eligible)]
-		if !isTarget(n) {
-			continue
-		}
-		if !allowed(n) {
-			refusals.byRule = true
-			continue
-		}
-		room, short := s.roomAfter(r, n, r.preemptsBelow(), m)
-		if short != "" {
-			refusals.lacking = append(refusals.lacking, string(short))
-			continue
-		}
-		fitting++
-		better := cmp.Or(cmp.Compare(siblings[best], siblings[n]), cmp.Compare(room, bestRoom)) > 0
-		if best == nil || better {
-			best = n
-			bestRoom = room
+	return slices.MaxFunc(fitting, func(a, b *corev1.Node) int {
+		roomOfA, _ := s.roomAfter(r, a, priority, m)
+		roomOfB, _ := s.roomAfter(r, b, priority, m)
+		return cmp.Or(cmp.Compare(siblings[b], siblings[a]), cmp.Compare(roomOfA, roomOfB))
+	})
+}
+
+// eligibleNodes yields those of the pod's eligible nodes that are targets, from a position on and in steps.
+func (r *resident) eligibleNodes(first, step int, isTarget func(*corev1.Node) bool) iter.Seq[*corev1.Node] {
+	return func(yield func(*corev1.Node) bool) {
+		for i := range r.eligible {
+			n := r.eligible[(first+i*step)%len(r.eligible)]
+			if isTarget(n) && !yield(n) {
+				return
+			}
 		}
 	}
-	r.whyNoNode = refusals.String()
-	return best
+}
+
+// filterNodes returns at most limit candidates that take the pod after the moves so far. If there is none, it sets whyNoNode.
+// Pods below the priority take no room.
+func (s *scheduler) filterNodes(r *resident, candidates iter.Seq[*corev1.Node], priority int32, m *moves, limit int) []*corev1.Node {
+	lacks := func(n *corev1.Node) corev1.ResourceName {
+		_, short := s.roomAfter(r, n, priority, m)
+		return short
+	}
+	fitting, why := nodefit.Filter(candidates, s.placementRules(r, m), lacks, limit)
+	if len(fitting) == 0 {
+		r.whyNoNode = why.String()
+	}
+	return fitting
+}
+
+// takesPod is filterNodes for one node, without preemption.
+func (s *scheduler) takesPod(n *corev1.Node, r *resident, m *moves) bool {
+	return len(s.filterNodes(r, slices.Values([]*corev1.Node{n}), math.MinInt32, m, 1)) > 0
 }
 
 // roomAfter returns the least share of a resource that the pod would leave free on the node, or a resource that is short.
 // Pods below the priority do not count.
 func (s *scheduler) roomAfter(r *resident, n *corev1.Node, priority int32, m *moves) (share float64, short corev1.ResourceName) {
-	share = 1
 	if len(n.Status.Allocatable) == 0 { // the node has not reported its size
-		return share, ""
+		return 1, ""
 	}
-	free := s.freeFor(priority, n)
-	for name, amount := range r.requests {
-		if amount == 0 {
-			continue
-		}
-		left := free[name] - m.requested[n.Name][name] - amount
-		if left >= 0 {
-			share = min(share, float64(left)/float64(s.allocatable[n.Name][name]))
-		} else if short == "" || name < short {
-			short = name
-		}
-	}
-	return share, short
+	return nodefit.Room{Size: s.allocatable[n.Name], Free: s.freeFor(priority, n), Planned: m.requested[n.Name]}.After(r.requests)
 }
 
 // freeFor returns the node's resources that a pod of that priority could use. It counts those of pods that it would preempt as free, such as
 // placeholders that keep spare room.
-func (s *scheduler) freeFor(priority int32, n *corev1.Node) resources {
+func (s *scheduler) freeFor(priority int32, n *corev1.Node) nodefit.Resources {
 	if known := s.free[n.Name][priority]; known != nil {
 		return known
 	}
-	free := resources{}
-	free.add(s.allocatable[n.Name])
+	free := nodefit.Resources{}
+	free.Add(s.allocatable[n.Name])
 	for _, other := range s.on[n.Name] {
 		if other.DeletionTimestamp != nil || ptr.Deref(other.Spec.Priority, 0) < priority {
 			continue
 		}
-		free.subtract(other.occupies)
+		free.Subtract(other.occupies)
 	}
 	if s.free[n.Name] == nil {
-		s.free[n.Name] = map[int32]resources{}
+		s.free[n.Name] = map[int32]nodefit.Resources{}
 	}
 	s.free[n.Name][priority] = free
 	return free

@@ -115,11 +115,11 @@ func (t *rehearsal) setPlace(r *resident, n *corev1.Node) {
 		if t.to[r] != nil {
 			freed = r.requests
 		}
-		t.requestedOn(from).subtract(freed)
+		t.requestedOn(from).Subtract(freed)
 	}
 	t.to[r] = n
 	if n != nil {
-		t.requestedOn(n).add(r.requests)
+		t.requestedOn(n).Add(r.requests)
 	}
 }
 
@@ -127,42 +127,15 @@ func (t *rehearsal) setPlace(r *resident, n *corev1.Node) {
 func (t *rehearsal) candidateNodes(r *resident) iter.Seq[*corev1.Node] {
 	t.computeConstraints(r)
 	first := int(t.drawFor("first node", nameOf(r)) % uint64(max(1, len(r.eligible))))
-	return func(yield func(*corev1.Node) bool) {
-		for i := range r.eligible {
-			n := r.eligible[(first+i)%len(r.eligible)]
-			if (t.takesPods(n.Name) || r.ignoresCordonOf(n)) && !yield(n) {
-				return
-			}
-		}
-	}
+	return r.eligibleNodes(first, 1, func(n *corev1.Node) bool { return t.takesPods(n.Name) || r.ignoresCordonOf(n) })
 }
 
 // maxScored is how many fitting nodes are compared. kube-scheduler too scores only a part of a large cluster.
 const maxScored = 6
 
 // fittingNodes returns some nodes that pass the scheduler's filters now. If there is none, it sets the pod's whyNoNode.
-func (t *rehearsal) fittingNodes(r *resident) (fitting []*corev1.Node) {
-	candidates := t.candidateNodes(r)
-	allowed := t.placementRules(r, t.moves)
-	var refusals nodeRefusals
-	for n := range candidates {
-		if !allowed(n) {
-			refusals.byRule = true
-			continue
-		}
-		if _, short := t.roomLeft(r, n); short != "" {
-			refusals.lacking = append(refusals.lacking, string(short))
-			continue
-		}
-		fitting = append(fitting, n)
-		if len(fitting) == maxScored {
-			break
-		}
-	}
-	if len(fitting) == 0 {
-		r.whyNoNode = refusals.String()
-	}
-	return fitting
+func (t *rehearsal) fittingNodes(r *resident) []*corev1.Node {
+	return t.filterNodes(r, t.candidateNodes(r), math.MinInt32, t.moves, maxScored)
 }
 
 func (t *rehearsal) roomLeft(r *resident, n *corev1.Node) (share float64, short corev1.ResourceName) {
@@ -196,17 +169,13 @@ func (t *rehearsal) preemptFor(r *resident) *corev1.Node {
 		if len(lower) == 0 {
 			continue
 		}
-		fitsNow := func() bool {
-			_, short := t.roomLeft(r, n)
-			return short == "" && t.placementRules(r, t.moves)(n)
-		}
 		for _, victim := range lower {
 			t.setPlace(victim, nil)
 		}
-		helps := fitsNow()
+		helps := t.takesPod(n, r, t.moves)
 		for _, victim := range lower {
 			t.setPlace(victim, n)
-			if helps && !fitsNow() {
+			if helps && !t.takesPod(n, r, t.moves) {
 				t.removePod(victim)
 			}
 		}

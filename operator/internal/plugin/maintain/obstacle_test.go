@@ -25,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/model/nodestate"
 )
 
@@ -395,11 +396,11 @@ func TestRequestsOf(t *testing.T) {
 		InitContainers: []corev1.Container{{Resources: requestingCPUs(1), RestartPolicy: new(corev1.ContainerRestartPolicyAlways)}, {Resources: requestingCPUs(2)}},
 		Containers:     []corev1.Container{{Resources: requestingCPUs(3)}},
 	}}
-	require.Equal(t, resources{corev1.ResourceCPU: 4000, corev1.ResourcePods: 1}, requestsOf(pod), "the sidecar runs beside the container")
+	require.Equal(t, nodefit.Resources{corev1.ResourceCPU: 4000, corev1.ResourcePods: 1}, nodefit.RequestsOf(pod), "the sidecar runs beside the container")
 	pod.Spec.InitContainers[1].Resources = requestingCPUs(5)
-	require.Equal(t, int64(6000), requestsOf(pod)[corev1.ResourceCPU], "and beside the init container")
+	require.Equal(t, int64(6000), nodefit.RequestsOf(pod)[corev1.ResourceCPU], "and beside the init container")
 	pod.Spec.Resources, pod.Spec.Overhead = new(requestingCPUs(8)), requestingCPUs(1).Requests
-	require.Equal(t, int64(9000), requestsOf(pod)[corev1.ResourceCPU], "the pod's own requests, and its overhead")
+	require.Equal(t, int64(9000), nodefit.RequestsOf(pod)[corev1.ResourceCPU], "the pod's own requests, and its overhead")
 }
 
 // upgrade reads the cluster from a client that may not list PersistentVolumes, unless the cluster has some.

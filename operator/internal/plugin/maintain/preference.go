@@ -179,7 +179,7 @@ func (s *survey) placeOnDoneNode(r *resident, z zoneNodes, m *moves) bool {
 		return fewestOnPending == math.MaxInt
 	}
 	m.to[r] = best
-	m.requestedOn(best).add(r.requests)
+	m.requestedOn(best).Add(r.requests)
 	return peers[best] <= fewestOnPending
 }
 
@@ -189,7 +189,7 @@ func (s *survey) reserveRoom(r *resident, z zoneNodes, m *moves) bool {
 	if n == nil {
 		return !s.fitsOneOf(z.pending, r, m)
 	}
-	m.requestedOn(n).add(r.requests)
+	m.requestedOn(n).Add(r.requests)
 	return true
 }
 
