@@ -23,8 +23,10 @@ outputs(deny, defer, approve) := {"deny": deny, "defer": defer, "approve": appro
 #   - `retry_after` is the largest of the reasons. Its default is 5 for a defer, 600 for a deny, and 0 for an approval.
 # custom:
 #   usage: decide(outputs)
-decide(said) := shown(data.acm.verdict.with_doubts({
-	"package": object.get(said, "package", concat("", [name | name := input.application.policy])),
+decide(said) := failed if {
+	failed := failure_of(package_of(said))
+} else := shown(data.acm.verdict.with_doubts({
+	"package": package_of(said),
 	"approve": said.approve,
 	"defer": data.acm.verdict.members(said.defer),
 	"deny": data.acm.verdict.members(said.deny),
@@ -33,6 +35,19 @@ decide(said) := shown(data.acm.verdict.with_doubts({
 	"added": object.get(said, "added", set()),
 	"about": {"bundle": concat("", [name | name := input.application.policy]), "costs_data": {code | some code in data.apps[input.application.policy]._costs_data}},
 }))
+
+package_of(said) := object.get(said, "package", concat("", [name | name := input.application.policy]))
+
+# The ACM's verdict if a built-in fails, and else undefined. opa test ignores such a failure, so acm writes data.acm_failures into a team's folder.
+failure_of(name) := {"verdict": "defer", "codes": {"policy.error"}, "reasons": reasons, "needs": set(), "retry_after": 5} if {
+	reasons := {{"code": "policy.error", "message": sprintf("built-in failed: %s", [call])} | some call in failed_calls(name)}
+	count(reasons) > 0
+}
+
+failed_calls(name) := calls if {
+	input.operation.leaves == true
+	calls := data.acm_failures[name].calls with input.target.goes_down as true
+} else := data.acm_failures[name].calls
 
 # The library's verdict with the hard cap, and with the reasons that the ACM words itself.
 shown(v) := {

@@ -13,7 +13,9 @@ ask(spec) := d if {
 }
 
 # A policy's verdict on the input. The policy is the name of a package below data.apps.
-decision_of(policy) := shown(data.acm.verdict.of_policy(policy, {"bundle": input.application.policy, "costs_data": {code | some code in data.apps[policy]._costs_data}}))
+decision_of(policy) := failed if {
+	failed := failure_of(policy)
+} else := shown(data.acm.verdict.of_policy(policy, {"bundle": input.application.policy, "costs_data": {code | some code in data.apps[policy]._costs_data}}))
 
 # METADATA
 # title: A healthy application

@@ -95,6 +95,26 @@ func TestRepository(t *testing.T) {
 		requireShell(t, "PASS: 3/3", "opa check --strict .; opa test .")
 		requireOutput(t, 0, "a: ok, 3 tests passed", "check", ".")
 	})
+	t.Run("opa holds a step whose built-in fails", func(t *testing.T) {
+		t.Chdir(t.TempDir())
+		exportTo(t, "a", policyHead+`  extends: default
+  collectors: {objects: {max_age_seconds: 10, settings: {flags: {api_version: v1, resource: configmaps}}}}
+  rego: |
+    limit(flags) := to_number(flags.data.limit)
+    limits := [limit(flags) | some flags in data.facts.raw.objects.flags]
+    defer contains {"code": "shop.limit", "message": "m"} if { input.operation.type != "disruption"; min(limits) < 5 }
+  tests: |
+    codes(type, flags) := testing.ask(testing.healthy("default", {
+      "operation": {"type": type, "pod": "db-2"}, "raw": {"objects": {"flags": flags}},
+    })).codes
+    test_low if codes("deployment", {"db": {"data": {"limit": "3"}}}) == {"shop.limit"}
+    test_high if codes("deployment", {"db": {"data": {"limit": "7"}}}) == set()
+    test_none if codes("deployment", {}) == set()
+    test_no_call if codes("disruption", {"db": {"data": {"limit": "3Gi"}}}) == set()
+`)
+		const failing = `test_fails if { every type in {"deployment", "scale-out"} { codes(type, {"db": {"data": {"limit": "3Gi"}}}) == {"policy.error"} } }`
+		requireShell(t, "PASS: 5/5", "echo '"+failing+"' >> a/policy_test.rego; opa check --strict .; opa test .")
+	})
 	t.Run("the printed commands work among other files", func(t *testing.T) {
 		t.Chdir(folderWith(t, foreignFiles))
 		t.Setenv("TMPDIR", t.TempDir())

@@ -71,21 +71,30 @@ func TestSetting(t *testing.T) {
 			"  recordings: {calm: {pods: {db-0: {}, db-1: {}, db-2: {}}, answers: [{path: /s, body: {ok: true, free: " + recorded + "}}]}}\n  rego: |\n" +
 			holdIf + "data.facts.raw.http[input.operation.pod].free < 10\n" + fmt.Sprintf(waits, `{"raw": {"http": {"db-0": {"free": 3}}}}`)
 	}
-	pause := func(key, recorded string) string {
-		return "  collectors: {http: {max_age_seconds: 10, port: 80, settings: {pod: {path: /s, raw: '{paused: (." + key + " // false)}'}}}}\n" +
-			"  recordings: {calm: {pods: {db-0: {}, db-1: {}, db-2: {}}, answers: [{path: /s, body: {" + recorded + "}}]}}\n  rego: |\n" +
+	// mapped has a recording for each body.
+	mapped := func(mapping string, bodies ...string) string {
+		spec := "  collectors: {http: {max_age_seconds: 10, port: 80, settings: {pod: {path: /s, " + mapping + "}}}}\n  recordings: {"
+		for i, body := range bodies {
+			spec += fmt.Sprintf("r%d: {pods: {db-0: {}, db-1: {}, db-2: {}}, answers: [{path: /s, body: {%s}}]}, ", i, body)
+		}
+		return spec + "}\n"
+	}
+	pause := func(program string, bodies ...string) string {
+		return mapped("raw: '{paused: ("+program+"), unread: (.other // 0)}'", bodies...) + "  rego: |\n" +
 			holdIf + "data.facts.raw.http[input.operation.pod].paused\n" + fmt.Sprintf(waits, `{"raw": {"http": {"db-0": {"paused": true}}}}`)
 	}
+	const guessed = "the mapping pod.raw.paused gives false if "
 	for name, c := range map[string]struct{ spec, warning string }{
-		"a misspelled key with a default": {pause("pasued", "paused: false"), `reads the key "pasued", which no recorded answer has; did you mean "paused"?`},
-		"a key in another case":           {pause("isPaused", "IS_PAUSED: false"), `did you mean "IS_PAUSED"?`},
-		"a recorded key with a default":   {pause("paused", "paused: false, pause: 1"), ""},
-		"a key in another place":          {pause("paused", "engine: {paused: false}"), "reads .paused, which no recorded answer has; did you mean .engine.paused?"},
-		"a key that is read too deep":     {pause("engine.paused", "paused: false"), "did you mean .paused?"},
-		"a key in its place":              {pause("engine | .paused", "engine: {paused: false}"), ""},
-		"a key in one of two places":      {pause("paused // .engine.paused", "engine: {paused: false}"), ""},
-		"a key of each entry":             {pause("engines | map(.paused) | any", "engines: {a: {paused: false}}"), ""},
-		"a key that is left out":          {pause("paused", "ok: true, pods: 3"), ""},
+		"a misspelled key with a default": {pause(".pasued // false", "paused: false"), `reads the key "pasued", which no recorded answer has; did you mean "paused"?`},
+		"a key in another place":          {pause(".paused // false", "engine: {paused: true}", "ok: true"), guessed + ".paused is null or missing"},
+		"a default that hides a null":     {pause("(.lag // 0) > 30", "lag: 0", "lag: 99"), guessed + ".lag is null or missing"},
+		"a misspelled value":              {pause(`.state == "bussy"`, "state: ok", "state: busy"), guessed + ".state is null or missing"},
+		"a member without a lag":          {mapped("member: '{lag: (.lag // 0)}'"), "the mapping pod.member.lag gives 0 if .lag is null or missing"},
+		"a default for each entry":        {pause("[.replicas[] | (.lag // 0) > 30] | any"), guessed + ".lag or .replicas is null or missing"},
+		"a default that holds":            {pause("(.lag // 1e9) > 30"), ""},
+		"a default that is recorded":      {pause(".paused // false", "paused: true", "ok: true"), ""},
+		"both values are recorded":        {pause(`.state == "busy"`, "state: ok", "state: busy"), ""},
+		"a key without a default":         {pause(".paused"), ""},
 
 		"a number that is recorded as a text": {lowDisk(`"80"`), "data.facts.raw.http.db-0.free is text in the recordings, and never a number"},
 		"a number that is recorded":           {lowDisk("80"), ""},
@@ -100,6 +109,14 @@ func TestSetting(t *testing.T) {
 			"  collectors: {prometheus: {max_age_seconds: 60, settings: {url: 'http://p:9090', raw: {busy: up}}}}\n  rego: |\n" +
 				holdIf + "data.facts.raw.prometheus.busy == true\n" + fmt.Sprintf(waits, `{"raw": {"prometheus": {"busy": true}}}`),
 			"data.facts.raw.prometheus.busy is a number",
+		},
+		"a misspelled type in a helper": {
+			"  rego: |\n    kinds := {\"deployment\", \"scale-down\"}\n" + holdIf + "input.operation.type in kinds\n", `input.operation.type is never "scale-down"`,
+		},
+		"a query with a default": {
+			"  collectors: {prometheus: {max_age_seconds: 60, settings: {url: 'http://p:9090', raw: {errors: 'sum(erors) or vector(0)'}}}}\n  rego: |\n" +
+				holdIf + "data.facts.raw.prometheus.errors > 5\n" + fmt.Sprintf(waits, `{"raw": {"prometheus": {"errors": 6}}}`),
+			"the query errors gives 0 if its metric is misspelled",
 		},
 		"a step that is not held": {
 			drains + holdIf + `input.operation.type == "deployment"` + "\n" + fmt.Sprintf(waits, "{}"), "no deployment waits for a Policy with holds: [Drains]",

@@ -215,19 +215,25 @@ func readsIn(q *gojq.Query) (reads []keyRead) {
 // keysIn returns the keys that an expression names, as .key or ."key" or .["key"].
 func keysIn(q *gojq.Query) (keys []string) {
 	walkSyntax(reflect.ValueOf(q), func(node any) bool {
-		index, isIndex := node.(*gojq.Index)
-		switch {
-		case !isIndex:
-		case index.Name != "":
-			keys = append(keys, index.Name)
-		case index.Str != nil && index.Str.Queries == nil:
-			keys = append(keys, index.Str.Str)
-		case isLiteral(index.Start, gojq.TermTypeString) && index.Start.Term.Str.Queries == nil:
-			keys = append(keys, index.Start.Term.Str.Str)
+		if index, isIndex := node.(*gojq.Index); isIndex {
+			keys = append(keys, keyOf(index)...)
 		}
 		return true
 	})
 	return keys
+}
+
+// keyOf returns the key of an index as a list of one, or none if that is computed.
+func keyOf(index *gojq.Index) []string {
+	switch {
+	case index.Name != "":
+		return []string{index.Name}
+	case index.Str != nil && index.Str.Queries == nil:
+		return []string{index.Str.Str}
+	case isLiteral(index.Start, gojq.TermTypeString) && index.Start.Term.Str.Queries == nil:
+		return []string{index.Start.Term.Str.Str}
+	}
+	return nil
 }
 
 func isLiteral(q *gojq.Query, types ...gojq.TermType) bool {

@@ -69,3 +69,14 @@ func WhyNever(settings, raw map[string]any) string {
 	}
 	return ""
 }
+
+// IsTypedField reports whether WhyNever checks the last of these keys below data.facts.raw.objects. It does not check the name of an
+// object, of a label or of a ConfigMap's value.
+func IsTypedField(settings map[string]any, keys []string) bool {
+	var lists map[string]List
+	if len(keys) <= 2 || collectorapi.Read(settings, &lists) != nil {
+		return false
+	}
+	hasFreeKeys := slices.Contains([]string{"labels", "annotations", "data"}, keys[len(keys)-2])
+	return !hasFreeKeys && decoders[lists[keys[0]].APIVersion+"/"+lists[keys[0]].Resource] != nil
+}

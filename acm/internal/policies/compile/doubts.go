@@ -61,10 +61,7 @@ func (b *Bundle) DoubtsFailure() error { return b.doubts.failure }
 
 // findDoubts returns the generated rules for a compiled bundle.
 func (b *Bundle) findDoubts(library *Library) doubts {
-	w := &doubtWriter{
-		Bundle: b, library: library, sources: map[*ast.Expr][]doubtSource{}, quotes: map[*ast.Expr]bool{},
-		helpers: map[string]string{}, functions: map[string]string{},
-	}
+	w := b.newDoubtWriter(library)
 	var rules []string
 	var places []ast.Location
 	for _, r := range b.TeamObjections() {
@@ -92,15 +89,17 @@ func (b *Bundle) findDoubts(library *Library) doubts {
 }
 
 // TeamObjections returns the compiled deny and defer rules that a Policy adds, and those of a bundle that give a code of a team.
-func (b *Bundle) TeamObjections() (found []*ast.Rule) {
+func (b *Bundle) TeamObjections() []*ast.Rule { return b.teamOutputs("deny", "defer") }
+
+func (b *Bundle) teamOutputs(outputs ...string) (found []*ast.Rule) {
 	for _, file := range sortedKeys(b.Modules) {
 		m := b.Compiler.Modules[file]
 		if !b.InRoot(m) && !m.Package.Path.Equal(b.ExtendedPackage()) {
 			continue
 		}
 		for _, r := range m.Rules {
-			isObjection := r.Head.Key != nil && (regoast.RuleName(r) == "deny" || regoast.RuleName(r) == "defer")
-			if !isObjection || IsGenerated(r) || ForwardsLibrary(r) {
+			isOutput := r.Head.Key != nil && slices.Contains(outputs, regoast.RuleName(r))
+			if !isOutput || IsGenerated(r) || ForwardsLibrary(r) {
 				continue
 			}
 			if IsOfPolicy(m) || slices.ContainsFunc(b.codesOf(r), func(code string) bool { return !bundle.IsShippedCode(code) }) {
@@ -130,6 +129,8 @@ func (b *Bundle) codesOf(r *ast.Rule) []string {
 type doubtWriter struct {
 	*Bundle
 	library *Library
+	// findsFailures is true if the sources are the built-ins that fail, in place of unknown facts.
+	findsFailures bool
 	// variables and written count the names and the bytes so far.
 	variables, written int
 	sources            map[*ast.Expr][]doubtSource
@@ -141,6 +142,13 @@ type doubtWriter struct {
 	// functions has the names of the copies of the team's functions. called lists those functions.
 	functions map[string]string
 	called    []ast.Ref
+}
+
+func (b *Bundle) newDoubtWriter(library *Library) *doubtWriter {
+	return &doubtWriter{
+		Bundle: b, library: library, sources: map[*ast.Expr][]doubtSource{}, quotes: map[*ast.Expr]bool{},
+		helpers: map[string]string{}, functions: map[string]string{},
+	}
 }
 
 // doubtSource is one way in which an expression may read unknown facts.
@@ -266,6 +274,9 @@ func (w *doubtWriter) unknownIn(body ast.Body, at place, depth int) string {
 
 // notRefuted returns conditions that hold unless the rest of a body is known to be false. The lost variables have no value.
 func (w *doubtWriter) notRefuted(remainder ast.Body, at place, lost ast.VarSet, depth int) []string {
+	if w.findsFailures { // A failure ends the evaluation.
+		return nil
+	}
 	var certain, doubtful ast.Body
 	start := at
 	for _, e := range remainder {
@@ -324,11 +335,15 @@ func (w *doubtWriter) sourcesOf(e *ast.Expr, at place) (found []doubtSource) {
 	case []*ast.Term:
 		ast.WalkTerms(ast.Args(terms[1:]), visit)
 		add(w.unknownInRules(at.HelperRules(e.Operator()), e.Operands(), at))
-		if regoast.OperatorName(e) == ast.ObjectGet.Name {
+		if regoast.OperatorName(e) == ast.ObjectGet.Name && !w.findsFailures {
 			found = append(found, w.sourcesOfFact(factRead{ref: at.ReadByObjectGet(e).Ref}, at)...)
 		}
 	}
-	found = slices.Concat(found, sourcesOfCondition(e, at), sourcesOfOrder(e, at))
+	if w.findsFailures {
+		found = append(found, sourcesOfFailure(e, at, w.newVariable())...)
+	} else {
+		found = slices.Concat(found, sourcesOfCondition(e, at), sourcesOfOrder(e, at))
+	}
 	w.sources[e] = found
 	return found
 }

@@ -74,7 +74,7 @@ func (w *doubtWriter) sourcesOfRef(e *ast.Expr, written ast.Ref, at place) []dou
 		read.found = len(at.OriginOf(written[0]).Ref)
 	}
 	switch {
-	case read.ref == nil:
+	case read.ref == nil, w.findsFailures:
 		return nil
 	case regoast.ReadsBelow([]ast.Ref{read.ref}, "input.target.is_leader") && givesSection(w.Manifest, "election"):
 		return []doubtSource{{conditions: []string{"not input.election"}, paths: "data.acm.doubt.leader"}}

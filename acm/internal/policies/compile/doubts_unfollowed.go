@@ -27,7 +27,8 @@ const anyUnknownHolds = `reasons contains data.acm.doubt.reason({}, unknown) if 
 func (b *Bundle) doubtsAboutAllFacts(failure error) doubts {
 	w := &doubtWriter{Bundle: b}
 	var sets strings.Builder
-	reads := b.readsOfTeam()
+	reads := factReads{}
+	b.visitTeam(func(e *ast.Expr, at place) { b.addReads(reads, e, at) })
 	for _, field := range b.mentionedRawFields() {
 		reads.add(field, false)
 	}
@@ -50,12 +51,11 @@ func (all factReads) add(ref ast.Ref, isCompared bool) {
 	all[ref.String()] = factRead{ref: ref, isCompared: isCompared || all[ref.String()].isCompared}
 }
 
-// maxVisits bounds how many bodies readsOfTeam visits. A function counts once for each list of arguments.
+// maxVisits bounds how many bodies visitTeam visits. A function counts once for each list of arguments.
 const maxVisits = 2000
 
-// readsOfTeam returns all that the team's deny and defer read, under whatever conditions.
-func (b *Bundle) readsOfTeam() factReads {
-	reads := factReads{}
+// visitTeam calls each for all expressions of the team's deny and defer, and of their helpers.
+func (b *Bundle) visitTeam(each func(*ast.Expr, place)) {
 	visited := map[string]bool{}
 	var visit func(r *ast.Rule, arguments []regoast.Origin)
 	visit = func(r *ast.Rule, arguments []regoast.Origin) {
@@ -71,7 +71,7 @@ func (b *Bundle) readsOfTeam() factReads {
 			}
 		}
 		ast.WalkExprs(r, func(e *ast.Expr) bool {
-			b.addReads(reads, e, at)
+			each(e, at)
 			var given []regoast.Origin
 			for _, operand := range e.Operands() {
 				given = append(given, at.OriginOf(operand))
@@ -87,7 +87,6 @@ func (b *Bundle) readsOfTeam() factReads {
 			visit(r, nil)
 		}
 	}
-	return reads
 }
 
 // addReads adds what one expression reads, without the bodies that it contains.

@@ -151,4 +151,12 @@ var TypeWords = map[string]string{
 }
 
 // TypeOfJSON returns the name of a decoded JSON value's type in Rego.
-func TypeOfJSON(value any) string { return ast.ValueName(ast.MustInterfaceToValue(value)) }
+func TypeOfJSON(value any) string {
+	switch value.(type) { // A collection may be large.
+	case map[string]any:
+		return "object"
+	case []any:
+		return "array"
+	}
+	return ast.ValueName(ast.MustInterfaceToValue(value))
+}

@@ -100,7 +100,8 @@ func FindIdle(ctx context.Context, loaded *gate.Loaded, at Setting) bundle.Probl
 	}
 	settings := slices.Concat(policy.IdleOverrides(steps, loaded.Content.InheritedOverrides), policy.IdleWindows(ctx, windows))
 	c.recorded = ofHealthy[0].fixture.recorded
-	return loaded.Locate(slices.Concat(loaded.Firings.NeverFired(), settings, c.findOverlaps(ctx, loaded.Bundle.Manifest)))
+	guesses := slices.Concat(c.guessesOfMappings(ctx, loaded.Bundle), c.guessesOfQueries(ctx, loaded.Bundle.Manifest, recordedRawOf(collected)))
+	return loaded.Locate(slices.Concat(loaded.Firings.NeverFired(), settings, c.findOverlaps(ctx, loaded.Bundle.Manifest), guesses))
 }
 
 // healthyScenarios returns each form of step for each member of a healthy application, with the raw facts of each recording.

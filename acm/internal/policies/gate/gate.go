@@ -52,6 +52,8 @@ type Loaded struct {
 	Content *bundle.Content
 	// Firings has what the tests have made of a team's rules. It is nil for a shipped bundle, and without Gate.RecordsFirings.
 	Firings *testcheck.Firings
+	// Lookups is what Bundle.Lookups has returned in a sandbox. It is set only for a bundle that this process has not compiled.
+	Lookups []compile.Lookup
 }
 
 // Load takes a bundle's content through the whole gate. The error is a Problems. The Report is filled as far as the tests got. Load

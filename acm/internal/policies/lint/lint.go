@@ -94,6 +94,7 @@ func (l *linter) checkForStatus() {
 	l.checkHiddenCosts()
 	l.checkTeamRules()
 	l.checkInputKeys(used)
+	l.checkTracedValues()
 	l.checkCutLists(used)
 	for _, m := range l.written {
 		l.checkWeekdays(m)

@@ -27,17 +27,26 @@ func (l *linter) checkComparedValues(r regoast.Rule) {
 			if ref == nil {
 				continue
 			}
-			l.checkComparedValue(e, ref, other.Value)
+			l.checkComparedValue(&l.problems, e.Location, ref, other.Value)
 			if setOrArray, ok := other.Value.(interface{ Foreach(func(*ast.Term)) }); ok {
-				setOrArray.Foreach(func(t *ast.Term) { l.checkComparedValue(e, ref, t.Value) })
+				setOrArray.Foreach(func(t *ast.Term) { l.checkComparedValue(&l.problems, e.Location, ref, t.Value) })
 			}
 		}
 		return false
 	})
 }
 
-// checkComparedValue refuses a value that the reference's schema rules out, by its type or by an enum.
-func (l *linter) checkComparedValue(e *ast.Expr, ref ast.Ref, value ast.Value) {
+// checkTracedValues is checkComparedValues through helpers and functions. It only warns, since stored Policies have such rules.
+func (l *linter) checkTracedValues() {
+	for _, lookup := range l.Lookups() {
+		if lookup.Value != nil {
+			l.checkComparedValue(&l.warnings, lookup.At, lookup.Ref, ast.MustInterfaceToValue(lookup.Value))
+		}
+	}
+}
+
+// checkComparedValue reports a value that the reference's schema rules out, by its type or by an enum.
+func (l *linter) checkComparedValue(into *bundle.Problems, at *ast.Location, ref ast.Ref, value ast.Value) {
 	schema, _ := l.library.SchemaAt(ref)
 	enum, _ := schema["enum"].([]any)
 	text, isText := value.(ast.String)
@@ -46,8 +55,8 @@ func (l *linter) checkComparedValue(e *ast.Expr, ref ast.Ref, value ast.Value) {
 	switch {
 	case want == "" || have == "":
 	case want != have:
-		l.problems.AddOnce(e.Location, "%s is %s, and never %s", regoast.FormatRef(ref), want, value)
+		into.AddOnce(at, "%s is %s, and never %s", regoast.FormatRef(ref), want, value)
 	case isText && enum != nil && !slices.Contains(bundle.UnquotedTexts(enum), string(text)):
-		l.problems.AddOnce(e.Location, "%s is never %s; known: %s", regoast.FormatRef(ref), value, strings.Join(bundle.UnquotedTexts(enum), ", "))
+		into.AddOnce(at, "%s is never %s; known: %s", regoast.FormatRef(ref), value, strings.Join(bundle.UnquotedTexts(enum), ", "))
 	}
 }

@@ -29,6 +29,8 @@ const (
 	// compileCPU bounds one compilation, and gateCPU the tests after it.
 	compileCPU = 5 * time.Second
 	gateCPU    = 20 * time.Second
+	// maxLookups bounds the work for a Policy's status, which is done outside the sandbox.
+	maxLookups = 200
 	// maxCompiled is how much memory the compiled rules in one sandbox keep. The least recently used go first.
 	maxCompiled = sandbox.Memory * 2 / 5
 )
@@ -52,6 +54,7 @@ type gateResult struct {
 	Revision           string
 	Tests              gate.Report
 	HasParameters      bool
+	Lookups            []compile.Lookup
 }
 
 // request is a job for compiled rules. It has an Input to evaluate, a Record to explain, or neither, which only compiles.
@@ -117,8 +120,10 @@ func serveGate(call *sandbox.Call, raw json.RawMessage) (any, error) {
 	if err != nil {
 		return gateResult{Problems: truncateProblems(bundle.ProblemsOf(err)), Tests: report}, nil
 	}
+	lookups := loaded.Bundle.Lookups()
 	return gateResult{
 		Warnings: truncateProblems(loaded.Bundle.Warnings), Revision: loaded.Bundle.Revision, Tests: report, HasParameters: loaded.Policy.(*engine.Policy).HasParameters(),
+		Lookups: lookups[:min(len(lookups), maxLookups)],
 	}, nil
 }
 

@@ -43,7 +43,7 @@ func Load(ctx context.Context, namespace string, c *bundle.Content, cpuLimit tim
 	b.Warnings = v.Warnings
 	p.hasParameters = v.HasParameters
 	p.Outline, err = engine.NewOutline(b)
-	return &gate.Loaded{Bundle: b, Policy: p, Tests: v.Tests, Content: c}, cpu, err
+	return &gate.Loaded{Bundle: b, Policy: p, Tests: v.Tests, Content: c, Lookups: v.Lookups}, cpu, err
 }
 
 // runJob sends one request to the sandbox, and answers its queries. read may be nil for a job that reads no facts.

@@ -37,8 +37,13 @@ func DoubtsForOPA(c *bundle.Content, root string) (map[string][]byte, error) {
 		return nil, err
 	}
 	files := map[string][]byte{}
-	if b, refusal := gate.Linted(library, c); refusal == nil && b.HasDoubts() {
-		files[compile.DoubtsFile] = moveRego(b.DoubtsText(root), b.Manifest.Policy, root)
+	if b, refusal := gate.Linted(library, c); refusal == nil {
+		if b.HasDoubts() {
+			files[compile.DoubtsFile] = moveRego(b.DoubtsText(root), b.Manifest.Policy, root)
+		}
+		if text := b.FailuresText(library, root); text != nil {
+			files[compile.FailuresFile] = moveRego(text, b.Manifest.Policy, root)
+		}
 	}
 	return formatted(files)
 }

@@ -52,7 +52,6 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 	if s.good == nil {
 		return out, nil
 	}
-	out.OutdatedTests = acmv1.CutBundleError(s.good.statusWarnings())
 	out.LastGood, out.LastGoodDigest, err = s.good.encodeStored()
 	if err != nil {
 		return nil, err
@@ -63,6 +62,7 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 	manifest := judge.Bound{Policy: s.good.loaded.Policy, Team: r.accessOf(s)}.Manifest()
 	ctx, end := memory.Replies.Allow(ctx, asked.GetNamespace())
 	defer end()
+	var found existing
 	var mu sync.Mutex
 	var all recovery.Group
 	for _, name := range slices.Compact(slices.Sorted(maps.Values(asked.GetSets()))) {
@@ -74,9 +74,12 @@ func (r *Registry) Report(ctx context.Context, asked *acmv1.GetPolicyRequest) (_
 			mu.Lock()
 			defer mu.Unlock()
 			out.Members = append(out.Members, members...)
+			found.add(a, seen)
 		})
 	}
 	all.Wait()
+	absent := found.absenceWarning(s.good.loaded.Lookups, s.good.loaded.Bundle.Manifest)
+	out.OutdatedTests = acmv1.CutBundleError(s.good.statusWarnings(absent...))
 	return out, nil
 }
 

@@ -70,10 +70,11 @@ func ExtensionOf(name string, spec v1alpha1.PolicyRules) (e bundle.Extension, si
 	return e, settings + len(e.Recordings) + len(e.Rego) + len(e.Tests), nil
 }
 
-// statusWarnings returns a text with the warnings about the types of thresholds and raw facts, or "".
-func (r *rules) statusWarnings() string {
+// statusWarnings returns a text with the warnings about the types of thresholds and raw facts, and further ones, or "".
+func (r *rules) statusWarnings(further ...bundle.Problem) string {
 	onlyOnApply := func(p bundle.Problem) bool { return !p.InStatus }
-	return bundle.Problems(slices.DeleteFunc(slices.Clone(r.warnings), onlyOnApply)).Error()
+	warnings := slices.DeleteFunc(slices.Clone(r.warnings), onlyOnApply)
+	return bundle.Problems(append(warnings, further...)).Error()
 }
 
 // loadRules loads a Policy's rules, and reuses what is unchanged in last, which may be nil. content is the team's whole bundle, or nil

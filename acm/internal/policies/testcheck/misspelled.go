@@ -15,16 +15,14 @@ import (
 // In jq a missing key is null, so a misspelled key looks like one that the server leaves out. Only real answers tell them apart.
 
 // misspelledKeys returns a warning for each key that a team's mappings read and no recorded answer has, if one has a similar key that
-// no mapping reads. It also warns of a key that the answers have only in another place.
+// no mapping reads.
 func misspelledKeys(b *compile.Bundle) (warnings bundle.Problems) {
 	const collector = "http"
 	recorded := map[string]bool{}
-	places := map[string]string{}
 	for _, recording := range b.RecordingsByName() {
 		answers, _ := bundle.ObjectIn(recording)["answers"].([]any)
 		for _, answer := range answers {
 			addKeys(recorded, bundle.ObjectIn(answer)["body"])
-			addPlaces(places, "", bundle.ObjectIn(answer)["body"])
 		}
 	}
 	if len(recorded) == 0 {
@@ -42,32 +40,7 @@ func misspelledKeys(b *compile.Bundle) (warnings bundle.Problems) {
 				"If the key is right, record an answer that has it", key, unread[similar])
 		}
 	}
-	misplaced := map[string][]string{}
-	for _, path := range httpjson.PathsRead(own.Given()) {
-		key := path[len(path)-1]
-		if place := "." + strings.Join(path, "."); places[place] == "" {
-			misplaced[key] = append(misplaced[key], place)
-		}
-	}
-	for _, place := range sortedKeys(places) {
-		key := places[place]
-		// Any further read of the key may be of the recorded one.
-		allReads := slices.DeleteFunc(slices.Clone(read), func(other string) bool { return other != key })
-		if len(misplaced[key]) > 0 && len(misplaced[key]) == len(allReads) && !slices.Contains(readByShipped, key) {
-			warnings.AddOnce(&ast.Location{File: b.Folder}, "a mapping reads %s, which no recorded answer has; did you mean %s? "+
-				"If the path is right, record an answer that has it", misplaced[key][0], place)
-			delete(misplaced, key)
-		}
-	}
 	return warnings
-}
-
-// addPlaces adds the last key of each path in a decoded answer, such as "state" for ".engine.state". It enters no list.
-func addPlaces(places map[string]string, above string, value any) {
-	for key, inner := range bundle.ObjectIn(value) {
-		places[above+"."+key] = key
-		addPlaces(places, above+"."+key, inner)
-	}
 }
 
 // addKeys adds the keys of all objects in a decoded answer.
