@@ -10,7 +10,7 @@ import (
 
 // Lookup is something that a team's rules look for, and that only a cluster can confirm.
 type Lookup struct {
-	// Path begins with input or data. A computed key is "".
+	// Path begins with input or data, or is the name of a built-in. A computed key is "".
 	Path []string
 	// Value is a constant that the rules compare it with, or nil.
 	Value any
@@ -42,6 +42,9 @@ func comparedIn(e *ast.Expr, at place) (found []Lookup) {
 	}
 	for i, operand := range e.Operands()[:2] {
 		fact := at.OriginOf(operand)
+		if fact.Builtin != nil {
+			fact.Ref = fact.Builtin.Ref()
+		}
 		literal := at.OriginOf(e.Operand(1 - i)).Literal
 		if fact.Ref == nil || literal == nil || (i == 1 && regoast.OperatorName(e) == ast.Member.Name) {
 			continue

@@ -97,7 +97,6 @@ func (l *linter) checkForStatus() {
 	l.checkTracedValues()
 	l.checkCutLists(used)
 	for _, m := range l.written {
-		l.checkWeekdays(m)
 		l.checkMessageArguments(m)
 	}
 	l.checkRulesBesideNeeds()

@@ -1,9 +1,6 @@
 package lint
 
 import (
-	"slices"
-	"time"
-
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"assent.dev/assent/acm/internal/policies/bundle"
@@ -28,31 +25,6 @@ func (l *linter) checkInputKeys(u *usage) {
 			}
 		}
 	}
-}
-
-// checkWeekdays warns of a comparison of time.weekday with a text that it never returns.
-func (l *linter) checkWeekdays(m *ast.Module) {
-	var days []string
-	for day := range time.Saturday + 1 {
-		days = append(days, day.String())
-	}
-	ast.WalkExprs(m, func(e *ast.Expr) bool {
-		operands := e.Operands()
-		for i, operand := range operands {
-			if len(operands) != 2 || !isCallOf(operand, ast.Weekday) {
-				continue
-			}
-			ast.WalkTerms(operands[1-i], func(t *ast.Term) bool {
-				if text, isText := t.Value.(ast.String); isText && !slices.Contains(days, string(text)) {
-					l.warnings.AddOnce(e.Location, "time.weekday is never %s", bundle.Suggest(string(text), days))
-				}
-				_, isRef := t.Value.(ast.Ref)
-				_, isCall := t.Value.(ast.Call)
-				return isRef || isCall
-			})
-		}
-		return false
-	})
 }
 
 func isCallOf(t *ast.Term, builtin *ast.Builtin) bool {

@@ -14,6 +14,7 @@ func TestSilentRules(t *testing.T) {
 		"a key that the team chooses":   {`object.get(input.in_flight, "db-1", false)`, ""},
 		"a weekday in lower case":       {today + ` == "monday"`, `time.weekday is never "monday"; did you mean "Monday"?`},
 		"a short weekday in a set":      {today + ` in {"Saturday", "Sun"}`, `time.weekday is never "Sun"`},
+		"a weekday in a variable":       {"day := " + today + `; day in {"Fri"}`, `time.weekday is never "Fri"`},
 		"a weekday":                     {today + ` in {"Saturday", "Sunday"}`, ""},
 	})
 

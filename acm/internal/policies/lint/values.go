@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
@@ -38,8 +39,16 @@ func (l *linter) checkComparedValues(r regoast.Rule) {
 
 // checkTracedValues is checkComparedValues through helpers and functions. It only warns, since stored Policies have such rules.
 func (l *linter) checkTracedValues() {
+	var days []string
+	for day := range time.Saturday + 1 {
+		days = append(days, day.String())
+	}
 	for _, lookup := range l.Lookups() {
-		if lookup.Value != nil {
+		text, isText := lookup.Value.(string)
+		switch {
+		case isText && lookup.Ref.Equal(ast.Weekday.Ref()) && !slices.Contains(days, text):
+			l.warnings.AddOnce(lookup.At, "time.weekday is never %s", bundle.Suggest(text, days))
+		case lookup.Value != nil && ast.RootDocumentNames.Contains(lookup.Ref[0]):
 			l.checkComparedValue(&l.warnings, lookup.At, lookup.Ref, ast.MustInterfaceToValue(lookup.Value))
 		}
 	}

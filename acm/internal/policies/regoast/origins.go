@@ -15,6 +15,8 @@ type Origin struct {
 	Literal ast.Value
 	// TypeName is the Rego type of a literal, or of a built-in's result.
 	TypeName string
+	// Builtin is the built-in whose result the value is, or nil.
+	Builtin *ast.Builtin
 	// entry is the origin of each entry, if a comprehension or a rule has built the collection.
 	entry *Origin
 	// DefaultType is the type of the default that replaces the value while that is undefined.
@@ -156,7 +158,7 @@ func (t *Tracer) resultOf(call *ast.Expr) Origin {
 		}
 		return Origin{TypeName: "number"}
 	}
-	return Origin{TypeName: ScalarTypeName(builtin.Decl.Result())}
+	return Origin{TypeName: ScalarTypeName(builtin.Decl.Result()), Builtin: builtin}
 }
 
 // ReadByObjectGet returns the origin of the value that a call of object.get reads.

@@ -19,7 +19,7 @@ func TestAbsences(t *testing.T) {
 	const (
 		collectors = `{
 			"http": {"max_age_seconds": 10, "settings": {"pod": {"path": "/", "raw": "."}}},
-			"prometheus": {"max_age_seconds": 10, "settings": {"lists": {"queues": "queue_size"}}},
+			"prometheus": {"max_age_seconds": 10, "port": 9090, "settings": {"lists": {"queues": "queue_size"}}},
 			"objects": {"max_age_seconds": 10, "settings": {
 				"jobs": {"api_version": "batch/v1", "resource": "jobs"},
 				"restores": {"api_version": "batch/v1", "resource": "jobs", "selector": "app=restor"},
