@@ -25,7 +25,7 @@ func (b *Bundle) Lookups() (all []Lookup) {
 	var compared []Lookup
 	b.visitTeam(func(e *ast.Expr, at place) {
 		b.addReads(reads, e, at)
-		compared = append(compared, comparedIn(e, at)...)
+		compared = append(compared, ComparedIn(e, at.Tracer)...)
 	})
 	for _, key := range sortedKeys(reads) {
 		if ref := reads[key].ref; ref.HasPrefix(regoast.RawRef) {
@@ -35,8 +35,8 @@ func (b *Bundle) Lookups() (all []Lookup) {
 	return append(all, compared...)
 }
 
-// comparedIn returns the constants that an expression compares a fact with, by ==, != or in.
-func comparedIn(e *ast.Expr, at place) (found []Lookup) {
+// ComparedIn returns the constants that an expression compares a fact with, by ==, != or in. It leaves out the rule's own default for that fact.
+func ComparedIn(e *ast.Expr, at *regoast.Tracer) (found []Lookup) {
 	if !slices.Contains([]*ast.Builtin{ast.Equality, ast.Equal, ast.NotEqual, ast.Member}, ast.BuiltinMap[regoast.OperatorName(e)]) {
 		return nil
 	}
@@ -55,7 +55,8 @@ func comparedIn(e *ast.Expr, at place) (found []Lookup) {
 			values = []any{decoded}
 		}
 		for _, value := range values {
-			if value != nil && TypeOfJSON(value) != "array" && TypeOfJSON(value) != "object" {
+			isDefault := fact.Default != nil && fact.Default.Compare(ast.MustInterfaceToValue(value)) == 0
+			if value != nil && !isDefault && TypeOfJSON(value) != "array" && TypeOfJSON(value) != "object" {
 				found = append(found, Lookup{Path: regoast.PathOf(fact.Ref), Value: value, Ref: fact.Ref, At: e.Location})
 			}
 		}

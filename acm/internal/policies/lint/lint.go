@@ -95,6 +95,9 @@ func (l *linter) checkForStatus() {
 	l.checkTeamRules()
 	l.checkInputKeys(used)
 	l.checkTracedValues()
+	for _, r := range l.rules {
+		l.checkWeekdays(r)
+	}
 	l.checkCutLists(used)
 	for _, m := range l.written {
 		l.checkMessageArguments(m)

@@ -21,6 +21,7 @@ func TestSilentRules(t *testing.T) {
 	const prints = `defer contains {"code": "team.backup", "message": sprintf("%v waits", [input.operation.revision_to])} if `
 	for name, c := range map[string]struct{ rego, warning string }{
 		"allow":                        {"allow if input.target.is_leader", "it has no rule deny, defer or warn"},
+		"a role with a default":        {`defer contains {"code": "team.no", "message": "m"} if object.get(input.target, ["member", "role"], "") in {"", "primary"}`, `is never "primary"`},
 		"allow as a helper":            {"allow if input.target.is_leader\n" + `defer contains {"code": "team.no", "message": "m"} if not allow`, ""},
 		"a message for updates only":   {prints + "input.target.goes_down == true", "some steps have no input.operation.revision_to"},
 		"that message in their rule":   {prints + `input.operation.type == "deployment"`, ""},

@@ -9,6 +9,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"assent.dev/assent/acm/internal/policies/bundle"
+	"assent.dev/assent/acm/internal/policies/compile"
 	"assent.dev/assent/acm/internal/policies/regoast"
 )
 
@@ -39,19 +40,29 @@ func (l *linter) checkComparedValues(r regoast.Rule) {
 
 // checkTracedValues is checkComparedValues through helpers and functions. It only warns, since stored Policies have such rules.
 func (l *linter) checkTracedValues() {
+	for _, lookup := range l.Lookups() {
+		if lookup.Value != nil && ast.RootDocumentNames.Contains(lookup.Ref[0]) {
+			l.checkComparedValue(&l.warnings, lookup.At, lookup.Ref, ast.MustInterfaceToValue(lookup.Value))
+		}
+	}
+}
+
+// checkWeekdays warns of a comparison of time.weekday with a text that it never returns.
+func (l *linter) checkWeekdays(r regoast.Rule) {
 	var days []string
 	for day := range time.Saturday + 1 {
 		days = append(days, day.String())
 	}
-	for _, lookup := range l.Lookups() {
-		text, isText := lookup.Value.(string)
-		switch {
-		case isText && lookup.Ref.Equal(ast.Weekday.Ref()) && !slices.Contains(days, text):
-			l.warnings.AddOnce(lookup.At, "time.weekday is never %s", bundle.Suggest(text, days))
-		case lookup.Value != nil && ast.RootDocumentNames.Contains(lookup.Ref[0]):
-			l.checkComparedValue(&l.warnings, lookup.At, lookup.Ref, ast.MustInterfaceToValue(lookup.Value))
+	tracer := regoast.NewTracer(l.Compiler, r.Rule, new(regoast.MaxTracedCalls))
+	ast.WalkExprs(r.Rule, func(e *ast.Expr) bool {
+		for _, compared := range compile.ComparedIn(e, tracer) {
+			text, isText := compared.Value.(string)
+			if isText && compared.Ref.Equal(ast.Weekday.Ref()) && !slices.Contains(days, text) {
+				l.warnings.AddOnce(e.Location, "time.weekday is never %s", bundle.Suggest(text, days))
+			}
 		}
-	}
+		return false
+	})
 }
 
 // checkComparedValue reports a value that the reference's schema rules out, by its type or by an enum.

@@ -21,6 +21,8 @@ type Origin struct {
 	entry *Origin
 	// DefaultType is the type of the default that replaces the value while that is undefined.
 	DefaultType string
+	// Default is that default.
+	Default ast.Value
 }
 
 // AtKey returns the origin of the value under a key.
@@ -41,7 +43,7 @@ func (o Origin) withDefault(fallback ast.Value) Origin {
 	if !ast.IsScalar(fallback) && !isEmpty {
 		return Origin{}
 	}
-	return Origin{Ref: o.Ref, entry: o.entry, DefaultType: ast.ValueName(fallback)}
+	return Origin{Ref: o.Ref, entry: o.entry, DefaultType: ast.ValueName(fallback), Default: fallback}
 }
 
 // AnyKey stands for each key of a collection.
