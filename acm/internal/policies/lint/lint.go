@@ -94,9 +94,12 @@ func (l *linter) checkForStatus() {
 	l.checkHiddenCosts()
 	l.checkTeamRules()
 	l.checkInputKeys(used)
+	l.checkTracedValues()
+	for _, r := range l.rules {
+		l.checkWeekdays(r)
+	}
 	l.checkCutLists(used)
 	for _, m := range l.written {
-		l.checkWeekdays(m)
 		l.checkMessageArguments(m)
 	}
 	l.checkRulesBesideNeeds()
