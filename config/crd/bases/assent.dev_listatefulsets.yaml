@@ -1524,6 +1524,11 @@ spec:
                 - acm
                 - policy
                 type: object
+              drainsWaitFor:
+                description: DrainsWaitFor is the reason code of a planned hold or
+                  a needed decision that keeps the set's PDB closed, for autoscalers
+                  to see.
+                type: string
               everAvailable:
                 description: EverAvailable are the ranges of indices that have been
                   available at least once, such as "0-2,5".
