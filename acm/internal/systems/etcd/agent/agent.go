@@ -44,12 +44,22 @@ type preparer struct {
 	// announced has the peer URL of each member that a need requested. The value is when the need disappeared, or zero while
 	// it is open.
 	announced map[string]time.Time
+	// peerURLsFit is true once all members have answered, and none had the peer URL of a former name.
+	peerURLsFit bool
 }
 
 // Run prepares steps on the members of one cluster until ctx ends.
 func Run(ctx context.Context, o Options) {
 	a := &preparer{o: o, announced: map[string]time.Time{}}
-	agent.Run(ctx, o.Loop, a.handleNeed, a.undoCanceledAdd)
+	agent.Run(ctx, o.Loop, a.handleNeed, a.upkeep)
+}
+
+func (a *preparer) upkeep(ctx context.Context, needs []need) (string, error) {
+	did, err := a.undoCanceledAdd(ctx, needs)
+	if did != "" || err != nil {
+		return did, err
+	}
+	return a.followRename(ctx)
 }
 
 func (a *preparer) handleNeed(ctx context.Context, n need) (string, error) {
@@ -127,6 +137,9 @@ func (a *preparer) carryOut(ctx context.Context, c *clientv3.Client, s step) err
 		return err
 	case remove:
 		_, err := c.MemberRemove(ctx, s.member)
+		return err
+	case update:
+		_, err := c.MemberUpdate(ctx, s.member, []string{s.peerURL})
 		return err
 	case transfer:
 		_, err := c.MoveLeader(ctx, s.member)

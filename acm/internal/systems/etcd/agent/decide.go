@@ -36,14 +36,15 @@ const (
 	promote  verb = "making a learner a voter"
 	remove   verb = "removing a member"
 	transfer verb = "moving leadership"
+	update   verb = "updating a peer URL"
 )
 
 // step is the next thing to do for a need.
 type step struct {
 	do verb
-	// member is the ID of the member to promote, to remove, or to make the leader.
+	// member is the ID of the member to promote, to remove, to update, or to make the leader.
 	member uint64
-	// peerURL is that of the member to add.
+	// peerURL is that of the member to add or to update.
 	peerURL string
 	// sendTo has the client URLs of the members that may get the call. If it is empty, any member may.
 	sendTo []string

@@ -7,9 +7,10 @@
 //   - member.remove {id}: removes the subject from the cluster, unless the others would lose their majority;
 //   - leader.transfer: moves leadership away from the subject, to a member that is caught up. One of the need's successors comes first.
 //
-// It never acts without a need. Several agents may see the same need: each first checks whether the action is still to be done,
-// and etcd applies each only once. A need that is gone is canceled: a member that was announced and has never run
-// is removed again. A removed member does not come back by itself: its pod must be replaced, and is then announced again.
+// It acts without a need only to update the peer URL of a renamed pod. Several agents may see the same need:
+// each first checks whether the action is still to be done, and etcd applies each only once.
+// A need that is gone is canceled: a member that was announced and has never run is removed again.
+// A removed member does not come back by itself: its pod must be replaced, and is then announced again.
 //
 // Before a member starts, Init checks whether its data belongs to it.
 //

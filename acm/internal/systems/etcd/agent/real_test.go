@@ -303,3 +303,15 @@ func TestAMemberWithoutAListStartsOnItsDataOnly(t *testing.T) {
 	delete(c.running, 2)
 	require.Contains(t, c.output[2].String(), "couldn't find local name")
 }
+
+// The cluster has one member, so nobody dials its peer URL.
+func TestRenamedMemberGetsItsPeerURL(t *testing.T) {
+	c := newCluster(t)
+	c.start(0, initialCluster(0), "new")
+	id := c.until("a leader", func(list []member) bool { return leaderOf(list) == 0 })[0].id
+	_, err := c.client(0).MemberUpdate(t.Context(), id, []string{"http://etcd-0-i1.invalid:2380"})
+	require.NoError(t, err)
+	c.publish(nil, 0)
+	c.agent(0)
+	c.until("the new peer URL", func(list []member) bool { return list[0].peerURLs[0] == "http://etcd-0.invalid:2380" })
+}
