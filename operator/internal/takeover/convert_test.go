@@ -202,8 +202,8 @@ func TestGiveBackRefuses(t *testing.T) {
 		"spec.hostname":           with("spec: {template: {spec: {hostname: a, containers: [{}]}}}"),
 		"has 2 pods and wants 3":  with("spec: {replicas: 3}"),
 		"last edit":               with("metadata: {generation: 2}"),
-		"uses assent.dev/initial-cluster": with(
-			`spec: {template: {spec: {containers: [{env: [{valueFrom: {fieldRef: {fieldPath: "metadata.annotations['assent.dev/initial-cluster']"}}}]}]}}}`),
+		"uses the label assent.dev/incarnation": with(
+			`spec: {template: {spec: {containers: [{env: [{valueFrom: {fieldRef: {fieldPath: "metadata.labels['assent.dev/incarnation']"}}}]}]}}}`),
 		"db-3 comes after a gap":     func(v *view) { edit(&v.statefulPods.Items[1], "{metadata: {name: db-3}, spec: {index: 3}}") },
 		"db-1 runs another template": func(v *view) { v.pods.Items[0].Labels[v1alpha1.LabelRevision] = "r0" },
 		"would not match":            func(v *view) { v.pods.Items[0].Labels[labelName] = "other" },

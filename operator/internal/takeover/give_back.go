@@ -13,13 +13,12 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
+	"assent.dev/assent/operator/internal/plan/operation"
 )
 
 const (
 	commandGiveBack = "give-back"
-	// finalizer keeps the deleted set until its objects are released, and a deleted Pod until it is renamed.
-	// Its name tells a user who finds either stuck what to do.
-	finalizer = "assent.dev/run-give-back-again"
+	finalizer       = operation.FinalizerGiveBack
 )
 
 // giveBack deletes the set under a finalizer. The operator creates and approves nothing for a deleted set, and the garbage

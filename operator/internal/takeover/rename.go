@@ -47,7 +47,7 @@ func checkRename(v *view, s *v1alpha1.StatefulPod, r *report) {
 		r.addNote("The hostname %s becomes %s. If the application has stored the old one, change it there after the restart.", s.Name, name)
 	}
 	if v.set.Spec.Paused != "" {
-		r.addRefusal("spec.paused holds the restart that renames pod %s; run kubectl assent resume %s", s.Name, v.name)
+		r.addNote("spec.paused does not hold that restart. The StatefulSet stays paused.")
 	}
 	for _, rename := range pvcRenames(v, s) {
 		checkPVCRename(v, rename, r)

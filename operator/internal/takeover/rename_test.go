@@ -240,13 +240,14 @@ func withSwappedPod() *view {
 func TestCheckRename(t *testing.T) {
 	v := withSwappedPod()
 	add(&v.pvcs.Items, `metadata: {name: data-db-3-i1, labels: {assent.dev/set: db, assent.dev/index: "3", assent.dev/incarnation: "1"}}`)
-	_, notes := converted(t, giveBack{}, v)
+	v.set.Spec.Paused = v1alpha1.PausedAll
+	j, notes := converted(t, giveBack{}, v)
+	require.Equal(t, "All", j.StatefulSet.Annotations["assent.dev/paused"])
 	for _, want := range []string{"db-2-i1 restarts as db-2", "hostname db-2-i1 becomes db-2", "keeps its data as data-db-2-old-u", "pod db-3 will not get it"} {
 		require.Contains(t, notes, want)
 	}
 	require.NotContains(t, notes, "No pod restarts")
 	requireRefusals(t, giveBack{}, withSwappedPod, map[string]func(*view){
-		"kubectl assent resume db":       func(v *view) { v.set.Spec.Paused = v1alpha1.PausedRollout },
 		"data-db-2-i1 has no volume yet": func(v *view) { v.pvcs.Items[2].Spec.VolumeName = "" },
 		"pod backup uses PVC data-db-2,": func(v *view) {
 			add(&v.otherPods, "{metadata: {name: backup}, spec: {volumes: [{persistentVolumeClaim: {claimName: data-db-2}}]}}")

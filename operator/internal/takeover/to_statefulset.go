@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -30,7 +29,7 @@ func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	if len(swappedPods(v)) == 0 && ownRestart(v) == nil {
 		r.addNote("No pod restarts.")
 	}
-	template, err := listatefulset.ReadTemplate(set.Spec.Template.Raw)
+	template, err := portableTemplate(v, r)
 	if err != nil {
 		return nil, err
 	}
@@ -40,8 +39,8 @@ func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 			return nil, fmt.Errorf("metadata.annotations[%s]: %w; undo the edit or remove the annotation", annotationOrigin, err)
 		}
 	}
-	next := toStatefulSet(v, template.Decoded.DeepCopy(), original, r)
-	keepVariables(set, &next.Spec.Template.Spec, original, r)
+	next := toStatefulSet(v, template, original, r)
+	keepVariables(set, template, &next.Spec.Template.Spec, original, r)
 	checkOldOwner(v, set, r)
 	checkSet(set, template, r)
 	checkSetPods(v, next, r)
@@ -54,7 +53,8 @@ func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 }
 
 // toStatefulSet returns the StatefulSet that creates the same pods and PVCs as the set.
-func toStatefulSet(v *view, t *corev1.PodTemplateSpec, original origin, r *report) *appsv1.StatefulSet {
+func toStatefulSet(v *view, template listatefulset.Template, original origin, r *report) *appsv1.StatefulSet {
+	t := template.Decoded.DeepCopy()
 	s := v.set.Spec.DeepCopy()
 	next := &appsv1.StatefulSet{ObjectMeta: inheritedMetadata(v.set), Spec: appsv1.StatefulSetSpec{
 		Replicas: s.Replicas, Selector: original.Selector, Template: *t, ServiceName: cmp.Or(t.Spec.Subdomain, v.set.GoverningService()),
@@ -91,7 +91,7 @@ func toStatefulSet(v *view, t *corev1.PodTemplateSpec, original origin, r *repor
 		original.PVCLabels = nil
 		original.PVCs = nil
 	}
-	if needsNewSelector || len(services) > 0 {
+	if needsNewSelector || len(services) > 0 || strings.Contains(string(template.Canonical), labelName) {
 		next.Spec.Template.Labels = mergeMaps(t.Labels, nameLabel)
 	}
 	for _, service := range services {
@@ -140,7 +140,7 @@ func lowestIndex(v *view) int32 {
 
 // keepVariables writes into the template the environment variables that the operator gave each container. A script in the image may
 // read any of them, so it writes all. For a set that began as a StatefulSet, it writes only those that the template mentions.
-func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, original origin, r *report) {
+func keepVariables(set *v1alpha1.LiStatefulSet, t listatefulset.Template, spec *corev1.PodSpec, original origin, r *report) {
 	field := func(path string) *corev1.EnvVarSource {
 		return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: path}}
 	}
@@ -155,16 +155,13 @@ func keepVariables(set *v1alpha1.LiStatefulSet, spec *corev1.PodSpec, original o
 		{Name: statefulpod.EnvZone, ValueFrom: label(corev1.LabelTopologyZone)},
 		{Name: statefulpod.EnvNode, ValueFrom: field("spec.nodeName")},
 	}, func(e corev1.EnvVar) bool {
-		return beganAsStatefulSet && !strings.Contains(string(set.Spec.Template.Raw), e.Name)
+		return beganAsStatefulSet && !strings.Contains(string(t.Canonical), e.Name)
 	})
 	if len(env) > 0 {
 		statefulpod.AddEnv(env, spec)
 		r.addNote("The template sets the ASSENT_* variables itself. Remove those that nothing reads with your next edit.")
 	}
 }
-
-// reservedName matches one of the operator's labels or annotations in a template: in a selector, or in the downward API.
-var reservedName = regexp.MustCompile(`["'](assent\.dev/[\w.-]+)["']`)
 
 // checkSet adds a refusal for each feature of the set that a StatefulSet lacks.
 func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) {
@@ -175,7 +172,6 @@ func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) 
 	}{
 		{s.DeletionProtection, "spec.deletionProtection: a StatefulSet has none; set it to false"},
 		{len(s.Canaries) > 0, "spec.canaries: a StatefulSet has one template; promote or remove the canaries"},
-		{s.Revision != "", "spec.revision: a StatefulSet runs its template; copy that Revision's template into spec.template and remove the field"},
 		{s.Restore == v1alpha1.RestoreRequireApproval, "spec.restore: a StatefulSet recreates a lost pod without an approval; remove the field if that is safe"},
 		{!set.ReusesClaims(), "spec.retention.reuse: a StatefulSet reuses old PVCs; remove the field if that is safe"},
 		{t.Decoded.Spec.Hostname != "", "spec.template.spec.hostname: a StatefulSet overwrites it; remove the field"},
@@ -183,15 +179,6 @@ func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) 
 	} {
 		if c.applies {
 			r.addRefusal("%s", c.text)
-		}
-	}
-	// Two names are allowed: the operator writes the needs on a guarded StatefulSet's pods too, and the maintenance mark is on Nodes.
-	skip := map[string]bool{v1alpha1.AnnotationNeeds: true, v1alpha1.AnnotationMaintenance: true}
-	for _, match := range reservedName.FindAllStringSubmatch(string(t.Canonical), -1) {
-		if name := match[1]; !skip[name] {
-			skip[name] = true
-			r.addRefusal("spec.template: it uses %s, but a StatefulSet's pods start without the operator's labels and approval parameters; "+
-				"use a label or value of your own", name)
 		}
 	}
 }
@@ -268,7 +255,7 @@ func noteLostFields(set *v1alpha1.LiStatefulSet, next *appsv1.StatefulSet, r *re
 	if err != nil {
 		return err
 	}
-	rewritten := []string{"template", "volumeClaimTemplates", "retention", "ordinals", "clientService", "restart"}
+	rewritten := []string{"template", "volumeClaimTemplates", "retention", "ordinals", "clientService", "restart", "revision"}
 	for _, field := range slices.Sorted(maps.Keys(have)) {
 		if !reflect.DeepEqual(have[field], kept[field]) && !slices.Contains(rewritten, field) {
 			r.addNote("spec.%s is dropped: a StatefulSet has nothing like it.", field)

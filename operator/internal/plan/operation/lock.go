@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
@@ -127,13 +128,27 @@ func (snap *snapshot) firstObstacle(i *instance) v1alpha1.Reason {
 	return snap.noOpenNodeObstacle(i)
 }
 
+// FinalizerGiveBack keeps a deleted set until give-back has released its objects, and a deleted Pod until it is renamed.
+// Its name tells a user who finds either stuck what to do.
+const FinalizerGiveBack = "assent.dev/run-give-back-again"
+
+// isRenamedByGiveBack reports whether the instance is the restart that a running give-back waits for. That command is the consent to this one
+// restart of a paused set. Resuming the set instead would release all its other steps.
+func (i *instance) isRenamedByGiveBack() bool {
+	pod := i.old.pod
+	if i.op.Spec.Type != v1alpha1.Deployment || pod == nil {
+		return false
+	}
+	return slices.Contains(pod.Finalizers, FinalizerGiveBack) && i.op.Spec.Target.Revision == i.old.statefulPod.Spec.Revision
+}
+
 // applicationObstacle returns an obstacle from the application's own state: sets that disagree, a pause, another Operation's lock,
 // or a limit for the Operation's type.
 func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 	if snap.conflict != "" {
 		return v1alpha1.Reason{Code: acmrequest.CodeConflict, Message: snap.conflict}
 	}
-	if i.set != nil {
+	if i.set != nil && !i.isRenamedByGiveBack() {
 		paused := i.set.Spec.Paused
 		rolloutPaused := paused == v1alpha1.PausedRollout && i.op.Spec.Type == v1alpha1.Deployment
 		if paused == v1alpha1.PausedAll || rolloutPaused {

@@ -355,6 +355,19 @@ func TestPlan(t *testing.T) {
 		require.Equal(t, []string{"d1"}, p.Void, "an unknown pod is ignored")
 	})
 
+	t.Run("pause holds no restart that give-back waits for", func(t *testing.T) {
+		for revision, want := range map[string]int{"r1": 1, "r2": 0} {
+			w := app().set("db", 1, "r1").running("db", "r1", 0).stage("db", revision, 0)
+			w.addOperation("db", v1alpha1.Deployment, 1, revision, 0)
+			w.Operations[0].Spec.Target.Restart = "again"
+			w.Indexes[0].Spec.Indices[0].Restart = "again"
+			w.Sets[0].Spec.Paused = v1alpha1.PausedAll
+			require.Empty(t, asks(w.step()))
+			w.Pods[0].Finalizers = []string{FinalizerGiveBack}
+			require.Len(t, asks(w.step()), want, revision)
+		}
+	})
+
 	t.Run("pause stops only new grants", func(t *testing.T) {
 		w := app().set("db", 2, "r1").running("db", "r1", 0).stage("db", "r2", 0)
 		dep := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0)

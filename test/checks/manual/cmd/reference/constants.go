@@ -160,7 +160,7 @@ var otherKeys = []struct{ key, file, on, meaning string }{
 		"LiStatefulSet", "This annotation has what give-back needs of the original StatefulSet, as JSON.",
 	},
 	{
-		"assent.dev/run-give-back-again", "operator/internal/takeover/give_back.go",
+		"assent.dev/run-give-back-again", "operator/internal/plan/operation/lock.go",
 		"LiStatefulSet, Pod", "This finalizer keeps the set until give-back has released its objects, and a swapped Pod until it is renamed. Do not remove it.",
 	},
 	{
