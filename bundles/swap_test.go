@@ -120,3 +120,39 @@ func TestSwapNeedsProofOfANewCopy(t *testing.T) {
 		})
 	}
 }
+
+// replacements asks about the replacement of a healthy member that leaves first, as the operator does before it stops that member.
+const replacements = `
+cells[old] := concat(" ", {sprintf("%s: %s", [r.code, r.message]) | some r in d.reasons; not r.need}) if {
+	some old in [leader, spare]
+	new := concat("", [old, "-i1"])
+	w := testing.world(object.union(whole, {
+		"operation": {"type": "swap", "stage": "add", "cause": "maintenance", "pod": new, "incarnation": 1},
+		"in_flight": {old: {"type": "swap", "stage": "remove"}},
+	}))
+	d := testing.decide(testing.outputs(data.apps.NAME.deny, data.apps.NAME.defer, {x | x := data.apps.NAME.approve})) with input as w.input with data.facts as w.facts
+}
+`
+
+// The old pod stays while that preview has a lasting reason. So a shipped bundle gives one only where the replacement could not join.
+func TestReplacementOfAHealthyMember(t *testing.T) {
+	folders, err := os.ReadDir(".")
+	require.NoError(t, err)
+	for _, folder := range folders {
+		if !folder.IsDir() || folder.Name() == "cloudnative-pg" {
+			continue
+		}
+		t.Run(folder.Name(), func(t *testing.T) {
+			t.Parallel()
+			cells := evaluateOnRecording(t, folder.Name(), replacements)
+			require.NotEmpty(t, cells)
+			for old, reasons := range cells {
+				if folder.Name() == "etcd" { // the recording has no agent, so the old member stays a voter
+					require.Regexp(t, "^quorum.join: .* nothing takes the old member out", reasons, old)
+				} else {
+					require.Empty(t, reasons, old)
+				}
+			}
+		})
+	}
+}

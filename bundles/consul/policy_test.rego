@@ -66,3 +66,9 @@ test_conditions if {
 		every member in collected[name].members { not member.condition }
 	}
 }
+
+# Autopilot adds a server as a non-voter, and promotes it only once it is healthy. So a replacement cannot cost the majority.
+test_a_replacement_joins_beside_the_voter_that_has_stopped if {
+	add := {"operation": {"stage": "add", "incarnation": 1, "counterpart": "consul-2"}}
+	testing.expect(step(collected.one_down, "swap", "consul-2-i1", add), "approve", set())
+}

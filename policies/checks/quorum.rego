@@ -172,11 +172,17 @@ defer contains r if {
 	r := {
 		"code": "quorum.join",
 		"message": sprintf(
-			"with the new member there would be %d voters, %d up and %d needed; first repair or remove the voters that are down",
-			[q.voters_after, q.up_after, needed],
+			"with the new member there would be %d voters, %d up and %d needed; %s",
+			[q.voters_after, q.up_after, needed, join_advice],
 		),
 	}
 }
+
+# What lets the new voter in. While all voters answer, the one that counts as down is the old pod of the swap.
+join_advice := "nothing takes the old member out of its cluster first, so add the bundle's agent, or replace the member by hand" if {
+	input.operation.type == "swap"
+	input.target.quorum.up_seen == input.target.quorum.voters
+} else := "first repair or remove the voters that are down"
 
 # The new pod has the vote of the old pod. Where members are known by name, nobody is added to those who vote.
 takes_over_vote if {

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -22,8 +21,9 @@ func (p Policies) Preview(ctx context.Context, set *v1alpha1.LiStatefulSet, requ
 	return p.sendPreview(ctx, set, request)
 }
 
-// Replacement returns the policy's reason that would refuse the pod's replacement for good, once the pod has stopped. The code is empty if
-// there is none, or if the ACM cannot preview that. It returns an error if the ACM has not answered.
+// Replacement returns the reason that may keep the pod's replacement from ever starting, once the pod has stopped. It returns an error if
+// the ACM has not answered. The code is empty if there is no such reason, or if the ACM lacks this preview: the call is optional, so that
+// ACM's approval of the stop is its whole answer.
 func (send Previewer) Replacement(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) (v1alpha1.Reason, error) {
 	response, err := send(ctx, set, &acmv1.PreviewRequest{
 		Type: acmv1.OperationTypeOf(string(v1alpha1.SwapPods)), Stage: acmv1.Stage_STAGE_ADD, Cause: v1alpha1.CauseMaintenance, Pods: []string{pod},
@@ -32,17 +32,9 @@ func (send Previewer) Replacement(ctx context.Context, set *v1alpha1.LiStatefulS
 	if err != nil && !cannotPreview {
 		return v1alpha1.Reason{}, err
 	}
-	// Another ACM may answer about the old pod, as if that were added.
+	// Another ACM may leave out a pod that does not exist, or answer about the old pod.
 	if len(response.GetDecisions()) == 0 || response.GetDecisions()[0].GetPod() == pod {
 		return v1alpha1.Reason{}, nil
 	}
-	preview := drainPreviewOf(response, nil)
-	for _, r := range preview.LastingReasons() {
-		ends := acmrequest.MeaningOf(r).Ends
-		needsPerson := preview.Denied || ends == v1alpha1.EndsWithRepair || ends == v1alpha1.EndsWithDecision
-		if acmrequest.ByPolicy(r) && needsPerson && r.Kind != v1alpha1.KindUnknownFact {
-			return r, nil
-		}
-	}
-	return v1alpha1.Reason{}, nil
+	return drainPreviewOf(response, nil).AgainstReplacement(), nil
 }

@@ -167,6 +167,18 @@ func (c *Client) PreviewLostDisk(ctx context.Context, set *v1alpha1.LiStatefulSe
 	return got.Verdicts[0], nil
 }
 
+// PreviewReplacement asks about the replacement of a pod that has stopped. The verdict is empty if the ACM cannot preview that.
+func (c *Client) PreviewReplacement(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) (Verdict, error) {
+	spec := v1alpha1.InspectionSpec{
+		Call: v1alpha1.InspectPreview, Type: v1alpha1.SwapPods, Stage: v1alpha1.StageAdd, Cause: v1alpha1.CauseMaintenance, Pods: []string{pod},
+	}
+	got, err := c.callWithFallback(ctx, set, spec)
+	if err != nil || len(got.Verdicts) == 0 || got.Verdicts[0].Pod == pod {
+		return Verdict{}, err
+	}
+	return got.Verdicts[0], nil
+}
+
 // maxWarning keeps the answer about many pods within maxAnswerBytes.
 const maxWarning = 256
 

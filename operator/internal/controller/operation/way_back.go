@@ -22,7 +22,7 @@ import (
 // wayBackRetry is when a closed way back is checked again.
 const wayBackRetry = 15 * time.Second
 
-// ReplacementPreviewer returns the policy's lasting reason against the replacement of a pod that has stopped. The code is empty if there is
+// ReplacementPreviewer returns a lasting reason against the replacement of a pod that has stopped. The code is empty if there is
 // none. An error means that the ACM has not answered.
 type ReplacementPreviewer func(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) (v1alpha1.Reason, error)
 
@@ -79,9 +79,11 @@ func (c *Controller) checkWayBack(ctx context.Context, in *plan.Input, app *appl
 		closed.Why, err = c.PreviewReplacement(ctx, way.Set, ref.Pod)
 		if err != nil {
 			closed.Why = v1alpha1.Reason{Code: acmrequest.CodeUnavailable, Message: "the ACM has not said whether the replacement may start: " + err.Error()}
-			closed.Until = in.Now.Add(firstDryRunRetry)
 		} else if closed.Why.Code != "" {
 			closed.Why = plan.RefusedReplacement(ref.Pod, closed.Why)
+		}
+		if !acmrequest.ByPolicy(closed.Why) { // a fault of the ACM or its facts is usually short
+			closed.Until = in.Now.Add(firstDryRunRetry)
 		}
 	}
 	if closed.Why.Code == "" {

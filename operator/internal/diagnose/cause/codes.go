@@ -1,13 +1,16 @@
 package cause
 
-// Codes of causes that lie in Kubernetes or in a member. They appear in status.cause, and only pod.unschedulable in an Operation too.
+import "assent.dev/assent/operator/internal/model/waitreason"
+
+// CodeUnschedulable is the only code of a cause that an Operation has too.
+const CodeUnschedulable = waitreason.CodeUnschedulable
+
+// Codes of causes that lie in Kubernetes or in a member. They appear in status.cause.
 const (
 	// CodeNodeUnreachable: the pod's node is not Ready. The pod may still run there.
 	CodeNodeUnreachable = "node.unreachable"
 	// CodeNodeClosed: the pod stays down until its cordoned, tainted or marked node is open again.
 	CodeNodeClosed = "node.closed"
-	// CodeUnschedulable: the scheduler finds no node for the Pod. A healthy pod of a LiStatefulSet stays if its next Pod would not fit the node with its disk.
-	CodeUnschedulable = "pod.unschedulable"
 	// CodeImage: an image of the Pod cannot be pulled.
 	CodeImage = "pod.image"
 	// CodeCrashes: a container of the Pod crashes or cannot be started.

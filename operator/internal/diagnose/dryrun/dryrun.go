@@ -21,6 +21,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/listatefulset"
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plan/podindex"
+	"assent.dev/assent/operator/internal/plan/statefulpod"
 )
 
 // Step is what would be done to one pod.
@@ -42,6 +43,9 @@ type Step struct {
 	Untried string
 	// Update is what a deployment brings, without Pods; nil for other steps.
 	Update *v1alpha1.InspectionUpdate
+	// NextPod is the Pod after an update, if that must fit on Node, which has its disk.
+	NextPod *corev1.Pod
+	Node    string
 }
 
 // Updates returns the distinct updates of the steps, each with all its pods.
@@ -95,7 +99,7 @@ func Edit(in operation.Input, edited *v1alpha1.LiStatefulSet) ([]Step, error) {
 		in.Indexes = append(in.Indexes, x)
 	}
 	in.IsDryRun = true
-	steps := stepsOf(in, func(op *v1alpha1.Operation) bool { return op.Spec.Set == edited.Name })
+	steps := stepsOf(in, plan.Revisions, func(op *v1alpha1.Operation) bool { return op.Spec.Set == edited.Name })
 	return withAllScaleIns(steps, edited, ownedBy(in.Indexes, edited), pods), nil
 }
 
@@ -151,7 +155,7 @@ func stepsToEmpty(in operation.Input, nodes map[string]bool, cause string) []Ste
 		}
 	}
 	in.IsDryRun = true
-	steps := stepsOf(in, func(op *v1alpha1.Operation) bool { return nodes[op.Spec.Target.Node] })
+	steps := stepsOf(in, nil, func(op *v1alpha1.Operation) bool { return nodes[op.Spec.Target.Node] })
 	for i := range steps {
 		steps[i].ClosedPDB = closedPDBOf(in, &steps[i])
 		steps[i].IsForMark = cause == v1alpha1.CauseMaintenance
@@ -200,7 +204,8 @@ func withoutReservations(indexes []v1alpha1.PodIndex) []v1alpha1.PodIndex {
 }
 
 // stepsOf runs the podindex planner on all blocks, and then the operation planner on the chosen Operations. It returns their steps.
-func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
+// created are the Revisions that an edit adds.
+func stepsOf(in operation.Input, created []v1alpha1.Revision, chosen func(*v1alpha1.Operation) bool) []Step {
 	in.Operations = nil
 	sets := map[string]*v1alpha1.LiStatefulSet{}
 	pods := map[string]*v1alpha1.StatefulPod{}
@@ -219,24 +224,41 @@ func stepsOf(in operation.Input, chosen func(*v1alpha1.Operation) bool) []Step {
 	}
 	plan := operation.Make(in)
 	decisions := plan.LastDecisions
+	revisions := slices.Concat(in.Revisions, created)
 	var steps []Step
 	for o := range in.Operations {
 		op := &in.Operations[o]
 		for _, i := range op.Spec.Instances {
 			step := Step{Set: op.Spec.Set, Pod: i.Pod, Index: i.Index, Type: op.Spec.Type, Zone: plan.Request.State.GetZones()[i.Pod]}
-			d := decisions[operation.Ref{Operation: op.Name, Pod: i.Pod}]
+			ref := operation.Ref{Operation: op.Name, Pod: i.Pod}
+			d := decisions[ref]
 			if code := d.Code(); code != "" && code != acmrequest.CodeNotAsked {
 				step.Obstacle = d.Reasons[0]
 			}
 			step.StaysDown = op.Spec.Type == v1alpha1.Disrupt && draining.WaitsForNode(sets[op.Spec.Set], pods[i.Pod])
 			if op.Spec.Type == v1alpha1.Deployment {
 				step.Update = describeUpdate(sets[op.Spec.Set], in.Templates, i.RevisionFrom, op.Spec.Target.Revision)
-				step.Untried = plan.UntriedUpdates[operation.Ref{Operation: op.Name, Pod: i.Pod}]
+				step.Untried = plan.UntriedUpdates[ref]
+				step.NextPod = nextPodOf(plan.WaysBack[ref].Successor, revisions)
+				step.Node = plan.WaysBack[ref].Node
 			}
 			steps = append(steps, step)
 		}
 	}
 	return steps
+}
+
+// nextPodOf returns the Pod that the operator would create for the successor, or nil if there is no successor or no valid Revision.
+func nextPodOf(successor *v1alpha1.StatefulPod, revisions []v1alpha1.Revision) *corev1.Pod {
+	at := slices.IndexFunc(revisions, func(r v1alpha1.Revision) bool { return successor != nil && r.Name == successor.Spec.Revision })
+	if at < 0 {
+		return nil
+	}
+	pod, _, err := statefulpod.ToPod(successor, &revisions[at])
+	if err != nil {
+		return nil
+	}
+	return pod
 }
 
 func describeUpdate(set *v1alpha1.LiStatefulSet, templates map[string]operation.Template, from, to string) *v1alpha1.InspectionUpdate {

@@ -20,8 +20,11 @@ import (
 // PVCDeletedAdvice says what to do about a deleted PVC that exists only as long as its Pod runs.
 const PVCDeletedAdvice = "back up the data, then scale the pod in and out again, or retire its node"
 
-// CodeUnschedulable is the code both of a Pending Pod, and of a step whose next Pod would be one. No ACM sees it, so the protocol lacks it.
-const CodeUnschedulable = "pod.unschedulable"
+// Codes that no ACM sees, so the protocol lacks them.
+const (
+	// CodeUnschedulable: the scheduler finds no node for the Pod. A healthy pod of a LiStatefulSet stays if its next Pod would not fit the node with its disk.
+	CodeUnschedulable = "pod.unschedulable"
+)
 
 // stageInProgress says what an approved stage does to a pod.
 var stageInProgress = map[v1alpha1.Stage]string{

@@ -122,6 +122,21 @@ func (p Preview) LastingReasons() []v1alpha1.Reason {
 	return append(planned, others...)
 }
 
+// AgainstReplacement returns the first reason in the preview of a replacement that is not known to end without a person. An unknown fact
+// counts, and so does a rule that does not say how it ends: the old pod still runs, so waiting costs less than a member that stays down.
+func (p Preview) AgainstReplacement() v1alpha1.Reason {
+	for _, r := range p.LastingReasons() {
+		ends := acmrequest.MeaningOf(r).Ends
+		endsAlone := !p.Denied && (ends == v1alpha1.EndsByItself || ends == v1alpha1.EndsAsPlanned)
+		// The stop of the old pod changes what the ACM counts against its caps.
+		isAboutCap := strings.HasPrefix(acmrequest.SystemCode(r), "cap.")
+		if !endsAlone && !isAboutCap {
+			return r
+		}
+	}
+	return v1alpha1.Reason{}
+}
+
 // shippedHandovers are the codes whose need can only be leader.transfer. They have none if the database's operator switches over, or while
 // a team's preparation comes first.
 var shippedHandovers = []string{"cloudnative_pg.primary", "leader.transfer_first", "shards.transfer_first"}

@@ -158,6 +158,8 @@ type Plan struct {
 	Full bool
 	// UntriedUpdates names the update of each instance whose zone waits for a first pod. One pod tries all updates of the same name.
 	UntriedUpdates map[Ref]string
+	// WaysBack has, only in a dry run, the way back of each step that has one.
+	WaysBack map[Ref]WayBack
 	// Request to ask, without its number.
 	Request acmrequest.Question
 	// About has the state of each pod that the request asks about.

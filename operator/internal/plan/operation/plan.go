@@ -30,6 +30,9 @@ func Make(in Input) Plan {
 	snap.buildRequest(&p)
 	p.Full = snap.capsFull(&p)
 	p.UntriedUpdates = snap.untriedUpdates()
+	if in.IsDryRun {
+		p.WaysBack = snap.waysBack()
+	}
 	snap.planIdleBlocks(&p)
 	snap.planWake(&p)
 	return p

@@ -2,7 +2,6 @@ package operation
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -71,6 +70,17 @@ func (snap *snapshot) wayBackOf(i *instance) WayBack {
 	return WayBack{}
 }
 
+// waysBack returns the way back of each step that has one.
+func (snap *snapshot) waysBack() map[Ref]WayBack {
+	ways := map[Ref]WayBack{}
+	for _, i := range snap.instances {
+		if way := snap.wayBackOf(i); way != (WayBack{}) {
+			ways[i.ref] = way
+		}
+	}
+	return ways
+}
+
 // closedWayObstacle blocks a step whose way back is closed.
 func (snap *snapshot) closedWayObstacle(i *instance) v1alpha1.Reason {
 	if closed, found := snap.in.ClosedWays[i.ref]; found && snap.wayBackOf(i) != (WayBack{}) {
@@ -96,16 +106,14 @@ func WhyUnplaceable(successor *corev1.Pod, node string, nodes []corev1.Node, pod
 		"%s stays, since its next Pod could not run on node %s, which has its disk: %s", successor.Name, node, rule)}
 }
 
-// RefusedReplacement turns the policy's reason against the stage add into the reason of the old pod.
+// RefusedReplacement turns the reason against the stage add into the reason of the old pod.
 func RefusedReplacement(pod string, why v1alpha1.Reason) v1alpha1.Reason {
-	why.Subject = ""
-	why.Ends = v1alpha1.EndsWithDecision // the members are well, so there is nothing to repair
-	why.Message = fmt.Sprintf("%s stays, since its replacement would be refused once it has stopped: %s", pod, why.Message)
-	if why.Code == "quorum.join" {
-		// That rule's advice is about voters that are down now.
-		why.Message, _, _ = strings.Cut(why.Message, "; ")
-		why.Message += "; nothing takes the old member out of its cluster first, so call the move off and add the bundle's agent, or replace the member by hand"
+	outlook := "may be refused"
+	if acmrequest.ByPolicy(why) && why.Kind != v1alpha1.KindUnknownFact && why.Ends != "" {
+		outlook = "would be refused"
+		why.Ends = v1alpha1.EndsWithDecision // the members are well, so there is nothing to repair
 	}
-	why.Message = acmv1.CutText(why.Message, acmv1.MaxReasonMessage)
+	why.Subject = ""
+	why.Message = acmv1.CutText(fmt.Sprintf("%s stays, since its replacement %s once it has stopped: %s", pod, outlook, why.Message), acmv1.MaxReasonMessage)
 	return why
 }

@@ -30,20 +30,26 @@ func (r *Reporter) previewLostDisk(ctx context.Context, preview *Preview, a *App
 		note += fmt.Sprintf("; to have it rebuilt, annotate %s with %s=%s", guard.EditTarget(set.LiStatefulSet), guard.Option("disruption.lostDisk"), v1alpha1.LostDiskRebuild)
 	}
 	held := r.lostDiskVerdict(ctx, set, in, p)
-	at := slices.IndexFunc(a.Steps, func(s Step) bool { return s.Pod == p.Name })
-	switch {
-	case len(held.Reasons) == 0:
-	case at < 0 || !r.isRemovedPermanently(ctx, p.Status.Node):
+	if len(held.Reasons) > 0 && !r.holdIfRemoved(ctx, preview, a, p, held) {
 		note += fmt.Sprintf(". That would be held: %s: %s", held.Reasons[0].Code, held.Reasons[0].Message)
-	case a.Steps[at].Verdict != string(acmrequest.Deny):
-		step := &a.Steps[at]
+	}
+	a.Notes = append(a.Notes, note)
+}
+
+// holdIfRemoved gives the pod's step the verdict, if the pod's node is known to be removed permanently. It reports whether that is so.
+func (r *Reporter) holdIfRemoved(ctx context.Context, preview *Preview, a *Application, p *v1alpha1.StatefulPod, held inspect.Verdict) bool {
+	at := slices.IndexFunc(a.Steps, func(s Step) bool { return s.Pod == p.Name })
+	if at < 0 || !r.isRemovedPermanently(ctx, p.Status.Node) {
+		return false
+	}
+	if step := &a.Steps[at]; step.Verdict != string(acmrequest.Deny) {
 		step.Turn = 0
 		step.Note = ""
 		step.Verdict = string(held.Verdict)
 		step.Reasons = held.Reasons
 		preview.Outcome = worseOutcome(preview.Outcome, step.outcome())
 	}
-	a.Notes = append(a.Notes, note)
+	return true
 }
 
 // lostDiskVerdict returns the verdict that blocks the loss of the pod's disk. It has no reasons if nothing is known to block it.

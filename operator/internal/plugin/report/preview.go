@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/operator/internal/diagnose/dryrun"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/draining"
+	"assent.dev/assent/operator/internal/model/storage"
 	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plugin/scan"
@@ -126,8 +127,12 @@ func (r *Reporter) previewNodes(
 		}
 		for _, own := range set.Application {
 			for i := range own.StatefulPods {
-				if p := &own.StatefulPods[i]; nodes[p.Status.Node] && draining.CannotSwap(p) {
+				switch p := &own.StatefulPods[i]; {
+				case !nodes[p.Status.Node]:
+				case draining.CannotSwap(p):
 					r.previewLostDisk(ctx, preview, a, own, in, p)
+				case storage.MayLoseData(p) && draining.RemovesFirst(own.LiStatefulSet):
+					r.previewReplacement(ctx, preview, a, own, p)
 				}
 			}
 		}
@@ -294,6 +299,9 @@ func (r *Reporter) previewEditsOfApplication(ctx context.Context, preview *Previ
 		}
 		steps = append(steps, own...)
 		topDown[e.Set.Name] = e.FromTheTop
+	}
+	if err := r.blockUnplaceable(ctx, set.Namespace, steps); err != nil {
+		return err
 	}
 	a := r.previewApplication(ctx, preview, set, steps, topDown)
 	for _, e := range edits {

@@ -57,7 +57,8 @@ func reasonCodes(p *page) {
 	for _, c := range p.constants("acm/internal/model/decision/unseen.go", "CodeDrainedUnseen") {
 		all.add(c.value, "ACM", "", c.meaning)
 	}
-	for _, c := range p.constants("operator/internal/diagnose/cause/codes.go", "CodeNodeUnreachable") {
+	causes := p.constants("operator/internal/diagnose/cause/codes.go", "CodeNodeUnreachable")
+	for _, c := range append(causes, p.constants("operator/internal/model/waitreason/explain.go", "CodeUnschedulable")...) {
 		all.add(c.value, "operator, in `status.cause`", "", c.meaning)
 	}
 	for _, file := range p.files(".rego", "policies", "bundles") {
