@@ -29,6 +29,7 @@ func TestReplacement(t *testing.T) {
 		"a need":                   {decision: deferral("etcd.not_member", acmv1.ReasonEnd_REASON_END_DECISION, &acmv1.Need{Action: "member.add"})},
 		"a window":                 {decision: deferral("window.closed", acmv1.ReasonEnd_REASON_END_PLANNED)},
 		"an unknown fact":          {decision: deferral("quorum.unknown", repair), want: "quorum.unknown"},
+		"a window without a fact":  {decision: deferral("shop.unknown", acmv1.ReasonEnd_REASON_END_PLANNED), want: "shop.unknown"},
 		"a rule without an end":    {decision: deferral("shop.later", 0), want: "shop.later"},
 		"a rule that fails":        {decision: deferral("policy.error", 0), want: "policy.error"},
 		"stale facts":              {decision: deferral("facts.stale", 0), want: "facts.stale"},

@@ -127,7 +127,7 @@ func (p Preview) LastingReasons() []v1alpha1.Reason {
 func (p Preview) AgainstReplacement() v1alpha1.Reason {
 	for _, r := range p.LastingReasons() {
 		ends := acmrequest.MeaningOf(r).Ends
-		endsAlone := !p.Denied && (ends == v1alpha1.EndsByItself || ends == v1alpha1.EndsAsPlanned)
+		endsAlone := !p.Denied && r.Kind != v1alpha1.KindUnknownFact && (ends == v1alpha1.EndsByItself || ends == v1alpha1.EndsAsPlanned)
 		// The stop of the old pod changes what the ACM counts against its caps.
 		isAboutCap := strings.HasPrefix(acmrequest.SystemCode(r), "cap.")
 		if !endsAlone && !isAboutCap {
