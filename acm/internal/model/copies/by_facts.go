@@ -50,8 +50,12 @@ func maxLagOf(options *decision.Options) float64 {
 // byFacts returns the statement about a member of a policy that reads the members' progress.
 func (p *Prover) byFacts(s subject) *decision.Copies {
 	c := p.judge(s)
-	if c != nil && !p.mayHaveRejoinedEmpty(s.member) {
-		c.History = historyOf(s.member)
+	if c == nil || p.mayHaveRejoinedEmpty(s.member) {
+		return c
+	}
+	c.History = historyOf(s.member)
+	if c.Ahead {
+		c.History = withTerm(c.History, s.member.Term)
 	}
 	return c
 }
@@ -100,7 +104,7 @@ func (p *Prover) judgeSick(s subject) *decision.Copies {
 		}
 	}
 	m := s.member
-	isUnread := m.Healthy == nil || (!*m.Healthy && len(historyOf(m)) == 0)
+	isUnread := m.Healthy == nil || (!*m.Healthy && m.DirectoryID == "" && len(m.History) == 0)
 	switch {
 	case !s.pod.Ready && (isUnread || !s.pod.Runs()):
 		return p.judgeStopped(s)

@@ -358,6 +358,22 @@ func TestHistoryIsTheDirectorysIfThereIsOne(t *testing.T) {
 	require.Equal(t, []string{"own"}, f.statements()["db-1"].History)
 }
 
+func TestHistoryThatAnEmptyClusterRepeatsIsNotStated(t *testing.T) {
+	f := replicated("db-0", "db-1")
+	f.members["db-0"].History = []string{"a"}
+	f.members["db-0"].HistoryRepeats = true
+	require.Empty(t, f.statements()["db-0"].History)
+}
+
+func TestTermEndsTheHistoryOfALeaderThatIsAhead(t *testing.T) {
+	f := replicated("db-0", "db-1")
+	f.members["db-0"].Term = 7
+	require.Empty(t, f.statements()["db-0"].History, "a term alone would pass for the ID of a history")
+	f.members["db-0"].History = []string{"d", "c", "b", "a"}
+	require.Equal(t, []string{"d", "c", "b", "term-7"}, f.statements()["db-0"].History)
+	require.Equal(t, []string{"d", "c", "b", "a"}, f.members["db-0"].History)
+}
+
 func TestAhead(t *testing.T) {
 	pair := replicated("db-0", "db-1")
 	require.True(t, pair.statements()["db-0"].Ahead)

@@ -1,9 +1,11 @@
 package copies
 
 import (
+	"fmt"
 	"slices"
 
 	"assent.dev/assent/acm/internal/model/facts"
+	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // leaders is what the healthy leaders of a snapshot have in common.
@@ -56,8 +58,20 @@ func continues(a, b []string) bool {
 // historyOf returns the IDs by which the operator notices that the member's volume was emptied. The directory's own ID is the better
 // one: an emptied member that rejoins gets the shared history back, but not its shards.
 func historyOf(m *facts.Member) []string {
-	if m.DirectoryID != "" {
+	switch {
+	case m.DirectoryID != "":
 		return []string{m.DirectoryID}
+	case m.HistoryRepeats:
+		return nil
 	}
 	return m.History
+}
+
+// withTerm ends a leader's IDs with its term. By a change of that list, the operator notices that another member has led between two polls.
+func withTerm(history []string, term int64) []string {
+	if term == 0 || len(history) == 0 {
+		return history
+	}
+	kept := history[:min(len(history), acmv1.MaxHistoryIDs-1)]
+	return append(slices.Clip(kept), fmt.Sprint("term-", term))
 }

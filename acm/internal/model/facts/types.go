@@ -134,6 +134,10 @@ type Member struct {
 	SilentSince float64 `json:"-"`
 	// KeepsUp is true if Lag is large only because of heavy writes. Only the proof of copies reads it.
 	KeepsUp bool `json:"-"`
+	// Term is a leader's term, timeline or epoch, which each takeover changes; 0 if the system has none. Only the proof of copies reads it.
+	Term int64 `json:"-"`
+	// HistoryRepeats is true if members that all start empty may get the same History again. Only the proof of copies reads it.
+	HistoryRepeats bool `json:"-"`
 }
 
 // SetUnknown records why these fields are unknown.

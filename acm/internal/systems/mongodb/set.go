@@ -156,6 +156,7 @@ func (s *replicaSet) setStateFromPrimary(m *facts.Member, c client.Configured, s
 	switch {
 	case seen.Self:
 		m.Role = facts.RoleLeader
+		m.Term = s.best.Term
 	case c.Arbiter:
 		m.Role = facts.RoleArbiter
 	case state == client.InitialSync || state == client.New:

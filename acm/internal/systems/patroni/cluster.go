@@ -147,6 +147,7 @@ func (k *cluster) buildMember(pod string, a ask.Answer[member]) *facts.Member {
 		m.SetUnknown("Patroni says: "+reported.State, "healthy", "role", "lag")
 	case pod == k.leader:
 		m.Role = facts.RoleLeader
+		m.Term = reported.Timeline // each promotion begins a timeline (PostgreSQL's manual, "Timelines")
 		m.Healthy = new(true)
 		m.CaughtUp = new(true)
 		m.Lag = new(0.0)

@@ -160,6 +160,7 @@ func (g *cluster) buildMember(t *node) *facts.Member {
 	g.setRoleAndLag(m, t)
 	if v := t.clusterView(); v != nil { // a node keeps its ID in nodes.conf (the cluster specification, "Cluster node attributes")
 		m.DirectoryID = v.Self.ID
+		m.Term = v.Self.Epoch
 	}
 	return m
 }
