@@ -38,13 +38,9 @@ func TestRetiredDisksOfGuardedPods(t *testing.T) {
 		f.remove(t.Context(), node)
 		f.settle(t.Context(), t, patience)
 	})
-	t.Run("an approved drain does not cover the loss", func(t *testing.T) {
+	t.Run("the proof of an approved drain covers the loss", func(t *testing.T) {
 		f := newCopiesFixture(t, 1, diskLayout{guarded: true, replicas: 3})
 		node := f.drainNodeOf("db-1")
-		f.retire(node)
-		f.requireHeld(node)
-		f.mark(t.Context(), node, "")
-		f.settle(t.Context(), t, patience)
 		f.retire(node)
 		f.awaitClear(node)
 	})

@@ -10,6 +10,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/utils/ptr"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/simulation/kubernetes"
 )
 
@@ -113,7 +114,11 @@ func (w *World) finishRollout(ctx context.Context, t testing.TB) {
 	if kubernetes.Partition(g.set()) > 0 {
 		g.updateBy(ctx, kubernetes.Rolling(0))
 	}
-	w.until(ctx, t, "the end of the rollout, or advice", func() bool { return !g.evictOutdated() && w.settled() == nil || g.toldToScaleOut() })
+	w.until(ctx, t, "the end of the rollout, or advice", func() bool {
+		w.withoutProof = g.unrecordedSurplus()
+		return !g.evictOutdated() && w.settled() == nil || g.toldToScaleOut()
+	})
+	w.withoutProof = nil
 	if g.toldToScaleOut() {
 		wanted := g.set().Spec
 		g.wantEveryPod(ctx)
@@ -121,4 +126,14 @@ func (w *World) finishRollout(ctx context.Context, t testing.TB) {
 		g.edit(ctx, "the scale-in again", func(s *appsv1.StatefulSet) { s.Spec = wanted })
 	}
 	w.settle(ctx, t, patience)
+}
+
+// unrecordedSurplus returns the members whose scale-in needs a consent, since they broke before the ACM said anything of their data.
+func (g *guarded) unrecordedSurplus() (names []string) {
+	for _, s := range objects[*v1alpha1.StatefulPod](g.w, statefulPodKind) {
+		if s.Annotations[v1alpha1.AnnotationCopies] == "" && !kubernetes.Wants(g.set(), s.Name) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }

@@ -23,6 +23,8 @@ type nodes struct {
 	ends map[types.UID]time.Time
 	// placesByOrdinal gives a Pod the node of its index before it has the label for that.
 	placesByOrdinal bool
+	// reportsStarts gives each container the time of its start.
+	reportsStarts bool
 	// canStart, if it is set, reports whether the pod's configuration lets it become Ready.
 	canStart func(*corev1.Pod) bool
 	// firstImages has the image that each pod's name began with, and lastCrashes how a bad release last ended in a Pod.
@@ -154,7 +156,7 @@ func (n *nodes) run(ctx context.Context, seen *corev1.Pod, ready bool) {
 	pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, PodIP: "127.0.0.1", Conditions: conditions, ObservedGeneration: pod.Generation}
 	for _, c := range pod.Spec.Containers {
 		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{
-			Name: c.Name, Image: c.Image, Ready: ready, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}},
+			Name: c.Name, Image: c.Image, Ready: ready, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: n.startOf(seen)}},
 		})
 	}
 	n.reportRelease(pod)
@@ -163,6 +165,17 @@ func (n *nodes) run(ctx context.Context, seen *corev1.Pod, ready bool) {
 		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "db", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}}}
 	}
 	n.must(n.client.Status().Update(ctx, pod))
+}
+
+// startOf returns when the pod's process has started. One that is not ready starts anew.
+func (n *nodes) startOf(pod *corev1.Pod) metav1.Time {
+	switch {
+	case !n.reportsStarts:
+		return metav1.Time{}
+	case containersReady(pod):
+		return pod.Status.ContainerStatuses[0].State.Running.StartedAt
+	}
+	return metav1.NewTime(n.w.Clock.Now())
 }
 
 // misfortune crashes a process for a while, or lets somebody delete a Pod.

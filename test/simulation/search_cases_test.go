@@ -110,6 +110,17 @@ var knownHistories = []knownHistory{
 		name:   "a leader has crashed with a key that its successor lacks",
 		setups: "label database 2, label database 2 rebuilds, LiStatefulSet database 2", events: "slip db-1, retire n0",
 	},
+	{name: "such a leader is not swapped while its node is out of service", setups: "LiStatefulSet database 2 deletes", events: "slip db-1, cut n0"},
+	{name: "such a leader is swapped once its Node is deleted", setups: "LiStatefulSet database 2", events: "slip db-1, cut n0, unlag, lose n0", servesAll: true},
+	{
+		name:   "a copy without the ID of a history is emptied inside its PVC",
+		setups: "label replicas 2, label database 2 no-ids", events: "retire n1, empty db-0",
+	},
+	{
+		name:   "copies without such an ID restart in turn",
+		setups: "label replicas 3, label database 3 no-ids", events: "retire n2, empty db-0, empty db-1", clears: "n2",
+	},
+	{name: "a member that was drained earlier holds no node", setups: "label MODEL 2, label MODEL 3", events: "drain n1, write, retire n1", clears: "n1"},
 	{name: "such a leader is not rebuilt", setups: "label database 2", events: "slip db-1, rebuild db-0"},
 	{name: "such a leader holds no node once it has returned", setups: "label database 2", events: "slip db-1, start db-0, unlag, retire n0", clears: "n0"},
 	{name: "a follower that has crashed is swapped", setups: "LiStatefulSet database 2", events: "stop db-1, retire n1", clears: "n1"},
@@ -164,6 +175,20 @@ func TestClearEndsAsSoonAsTheCopyIsDown(t *testing.T) {
 		r.runUntil(noticeTakes, func() bool { return false })
 		require.False(t, isClear(r.machine("n1")), "after %s", delay)
 	}
+}
+
+// The new member's PVC is only seconds older than its StatefulPod.
+func TestScaleInAfterAShortAbsenceOfTheOperator(t *testing.T) {
+	r := mustReplay(t, "1: label database 1 deletes: operator-down")
+	r.scaleSet("2")
+	r.runUntil(maxRest, r.isHealthy)
+	r.play(incident{verb: "stop", target: "db-0", haste: 1})
+	r.db.write()
+	r.play(incident{verb: "stop", target: "db-1", haste: 1})
+	r.play(incident{verb: "start", target: "db-0", haste: 1})
+	r.play(incident{verb: "operator-up"})
+	r.play(incident{verb: "scale", target: "1"})
+	r.requireNoFailure(t)
 }
 
 func expandModels(setups string) (all []string) {

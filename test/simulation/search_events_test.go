@@ -79,7 +79,7 @@ var memberVerbs = []verb{
 	{"start", "The process of X starts again", (*historyRun).stoppedPods, func(r *historyRun, pod string) { delete(r.nodes.crashed, r.pod(pod).UID) }},
 	{"delete-pvc", "A person deletes the PVC X", (*historyRun).boundPVCs, (*historyRun).deletePVC},
 	{"discard", "A person deletes the PVC X and its pod", (*historyRun).mountedPVCs, (*historyRun).discardPVC},
-	{"empty", "The files of X are deleted, and it restarts", (*historyRun).podsWithFacts, (*historyRun).emptyDisk},
+	{"empty", "The files of X are deleted, and it restarts", (*historyRun).runningPods, (*historyRun).emptyDisk},
 	{"stall", "Members no longer catch up", when(func(r *historyRun) bool { return r.db.model == withFacts && !r.db.isStalled }), func(r *historyRun, _ string) {
 		r.db.isStalled = true
 	}},
@@ -266,14 +266,6 @@ func (r *historyRun) stoppedPods() (names []string) {
 		}
 	}
 	return names
-}
-
-// podsWithFacts are the members whose emptied disk Assent can notice.
-func (r *historyRun) podsWithFacts() []string {
-	if r.db.model != withFacts || r.db.hidesHistory {
-		return nil
-	}
-	return r.runningPods()
 }
 
 // emptyDisk returns once the member runs again. Until then, nobody can know that its files are gone.

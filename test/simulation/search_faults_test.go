@@ -37,7 +37,7 @@ var outageVerbs = []verb{
 }
 
 var dataVerbs = []verb{
-	{"wipe", "The files of the stopped X are deleted", (*historyRun).stoppedPodsWithFacts, func(r *historyRun, pod string) {
+	{"wipe", "The files of the stopped X are deleted", (*historyRun).stoppedPods, func(r *historyRun, pod string) {
 		r.oracle.wipe(r.db.diskOfPod(r.pod(pod)))
 	}},
 	{"lag", "X runs, but misses a new key and all later ones", (*historyRun).podsThatMayLag, (*historyRun).beginLag},
@@ -56,13 +56,6 @@ var stepVerbs = []verb{
 		return r.past.has(isAutoscaled) && r.isGuarded() && len(n.Spec.Taints) == 0 && len(r.podsOn(n.Name)) > 0
 	}), (*historyRun).consolidate},
 	{"force", "An override forces the step of X", (*historyRun).heldPods, (*historyRun).forceStep},
-}
-
-func (r *historyRun) stoppedPodsWithFacts() []string {
-	if r.db.model != withFacts || r.db.hidesHistory {
-		return nil
-	}
-	return r.stoppedPods()
 }
 
 func (r *historyRun) podsThatMayLag() []string {

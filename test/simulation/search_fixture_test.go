@@ -100,6 +100,7 @@ func beginHistory(t *testing.T, s setup, seed uint64) *historyRun {
 		r.handOver()
 	}
 	r.app.collect = r.db.collect
+	r.nodes.reportsStarts = true
 	r.addStorage().stuck = true // the database of the search fills the volumes
 	r.describeVolume = r.provisionDisk
 	if s.kind == labeledSet {

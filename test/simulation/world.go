@@ -81,7 +81,7 @@ type World struct {
 	zombie   *process
 	// attended: a person follows the advice of denials.
 	attended bool
-	// withoutProof are the pods whose loss a person accepts once it is held, since they were down before any proof was recorded.
+	// withoutProof are the pods whose loss a person accepts once it is held, since no proof could be recorded for them.
 	withoutProof []string
 	// forced is the Operation that this person has forced.
 	forced string

@@ -59,7 +59,7 @@ const (
 	RebuildsFirst Loss = "RebuildsFirst"
 	// NeedsApproval means that a guarded pod is on the node, and leaves only once its policy approves the loss.
 	NeedsApproval Loss = "NeedsApproval"
-	// Approved means that a guarded pod has left, and its policy or a person has approved the loss.
+	// Approved means that a guarded pod has left a node that goes for good, with a proof that stands or a person's consent.
 	Approved Loss = "Approved"
 	// Unapproved means that a pod needs the disk, and no policy will be asked about the loss.
 	Unapproved Loss = "Unapproved"
@@ -280,6 +280,8 @@ func (c *Cluster) lossOfUnswappedPod(o owner, node *corev1.Node) Loss {
 	if runs {
 		rebuilds = rebuild.HasConsent(o.set, s) && rebuild.Refusal(o.set) == ""
 	}
+	// A team that wants a rebuild first, or a person who has canceled one, still needs the disk.
+	isWanted := rebuild.HasConsent(o.set, s) || draining.AwaitsOldDisk(s)
 	loss := Unapproved
 	switch {
 	case rebuilds || o.isBeingRebuilt():
@@ -289,6 +291,8 @@ func (c *Cluster) lossOfUnswappedPod(o owner, node *corev1.Node) Loss {
 	case granted && override.Forced(s.Spec.Grant):
 		return Approved
 	case granted, nodestate.Lost(node): // by the taint out-of-service, a person has given the node up
+		loss = Approved
+	case nodestate.IsRetired(node) && !isWanted:
 		loss = Approved
 	}
 	return cmp.Or(c.lackOfCopies(o, node.Name), loss)

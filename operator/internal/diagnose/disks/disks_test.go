@@ -181,6 +181,8 @@ func oldVolume(c *Cluster) { c.Volumes[0].Name = "old" }
 func canceled(c *Cluster) {
 	c.StatefulPods[0].Spec.Rebuild = &v1alpha1.Rebuild{ID: "r1", Request: "r1", Node: "n0", Canceled: true}
 	c.StatefulPods[0].Status.Rebuild = &v1alpha1.RebuildStatus{ID: "r1", Phase: v1alpha1.RebuildCanceled}
+	c.StatefulPods[0].Spec.Grant = &v1alpha1.Grant{Decision: "d1", Rebuild: "r1"}
+	c.StatefulPods[0].Status.Available = false
 }
 
 func released(c *Cluster) {
@@ -248,6 +250,10 @@ func TestOn(t *testing.T) {
 	}{
 		"running":                                  {nil, NeedsApproval, true},
 		"stopped":                                  {changes{stopped}, Unapproved, true},
+		"stopped, and then retired":                {changes{stopped, wasHeld}, Approved, false},
+		"stopped and retired without a proof":      {changes{stopped, wasHeld, unproven}, OnlyMember, true},
+		"stopped and retired, the other is down":   {changes{stopped, wasHeld, otherDown}, OthersDown, true},
+		"retired after a canceled rebuild":         {changes{stopped, wasHeld, canceled}, Unapproved, true},
 		"stopped only pod":                         {changes{stopped, alone}, OnlyMember, true},
 		"beside another application":               {changes{otherApplication}, OnlyMember, true},
 		"approved":                                 {changes{stopped, approved}, Approved, false},

@@ -43,7 +43,7 @@ type Member struct {
 	isLeaving   bool
 	// Node is its Node, or nil if the caller has not read that.
 	Node *corev1.Node
-	// NodeIsGone is true if the Node of its last Pod does not exist.
+	// NodeIsGone is true if the Node of its last Pod runs nothing anymore. If Node is nil, it is deleted.
 	NodeIsGone bool
 }
 
@@ -72,13 +72,23 @@ func (m Member) LosingPVC() Member {
 // RunsOnNewVolumes reports whether the member runs, and its record does not show on which volumes yet.
 func (m Member) RunsOnNewVolumes() bool {
 	r := decode(m.record)
-	return m.run != "" && (r.Present() == nil || (r.Volumes.Node != "" && r.Volumes.Node != m.runsOn))
+	if m.run == "" || r.Present() == nil {
+		return m.run != ""
+	}
+	mayGetNewOrigin := r.History == "" && r.Run != m.run
+	return mayGetNewOrigin || (r.Volumes.Node != "" && r.Volumes.Node != m.runsOn)
 }
 
 // hasLost reports whether the volumes are gone, or are about to go.
 func (m Member) hasLost(v Volumes) bool {
-	nodeIsLost := m.NodeIsGone || (m.Node != nil && (m.Node.UID != v.NodeUID || nodestate.Lost(m.Node)))
-	return m.losesPVC || (v.Node != "" && nodeIsLost)
+	nodeIsDeleted := m.NodeIsGone && m.Node == nil
+	nodeIsReplaced := m.Node != nil && m.Node.UID != v.NodeUID
+	return m.losesPVC || (v.Node != "" && (nodeIsDeleted || nodeIsReplaced))
+}
+
+// isOutOfService reports whether the volumes are on a node with that taint. They may be lost, or may return with it.
+func (m Member) isOutOfService(v Volumes) bool {
+	return v.Node != "" && m.Node != nil && (m.NodeIsGone || nodestate.Lost(m.Node))
 }
 
 // Members returns the state of a pod of the application, by its name.
@@ -115,6 +125,9 @@ func (members Members) Judge(p *Proof) (Verdict, string) {
 	if p.Problem != "" {
 		return Unproven, p.Problem
 	}
+	if members.hasCrashedAsLeader(p) {
+		return Unproven, p.Leader + " may have led when it stopped, so the others may lack its last writes until it rejoins or its Node is deleted"
+	}
 	visited := []Volumes{p.Of}
 	for _, verdict := range []Verdict{Unproven, CopiesDown} {
 		for _, group := range p.Groups {
@@ -125,9 +138,6 @@ func (members Members) Judge(p *Proof) (Verdict, string) {
 	}
 	if p.Doubt != "" {
 		return CopiesDown, p.Doubt
-	}
-	if members.hasCrashedAsLeader(p) {
-		return Unproven, p.Leader + " may have led when it stopped, and has not rejoined, so the others may lack its last writes"
 	}
 	return Proven, ""
 }
@@ -177,7 +187,7 @@ func (members Members) judgeHolder(h Holder, visited []Volumes) Verdict {
 	}
 	own := CopiesDown
 	switch {
-	case m.hasLost(h.Volumes):
+	case m.hasLost(h.Volumes), m.isOutOfService(h.Volumes):
 		own = Unproven
 	case m.run != "" && m.run == r.Run && !m.isLeaving:
 		return Proven
@@ -186,7 +196,7 @@ func (members Members) judgeHolder(h Holder, visited []Volumes) Verdict {
 	}
 	// Whoever has all the data of a stopped holder has the copy too.
 	next := r.Present()
-	if next == nil || !next.Stopped || next.Problem != "" || next.Doubt != "" || len(next.Groups) == 0 || len(visited) > maxChain {
+	if !next.IsFinal() || len(visited) > maxChain {
 		return own
 	}
 	passedOn := Proven

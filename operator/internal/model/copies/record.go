@@ -21,9 +21,6 @@ import (
 // maxProofs limits a Record to the present volumes and three earlier ones, such as the kept PVs of rebuilds.
 const maxProofs = 4
 
-// noticeTakes is how long a running operator may need to create the StatefulPod of a new guarded Pod.
-const noticeTakes = 10 * time.Second
-
 // Statement is what the ACM says about one member's data. The message Copies of the protocol describes its fields.
 type Statement struct {
 	Proven  bool
@@ -40,7 +37,8 @@ type Volumes struct {
 	// Node and NodeUID are empty if all the data is known to outlive the node.
 	Node    string    `json:"node,omitempty"`
 	NodeUID types.UID `json:"nodeUID,omitempty"`
-	// Origin is the first ID of the history that the ACM has seen there without a break.
+	// Origin is the first ID of the history that the ACM has seen there without a break. Without IDs it is the result of
+	// ProcessOf, since the member may have restarted on an emptied volume.
 	Origin string `json:"origin,omitempty"`
 }
 
@@ -73,12 +71,19 @@ type Proof struct {
 	Stopped bool `json:"stopped,omitempty"`
 }
 
+// IsFinal reports whether the holders have all that the volumes will ever have. The proof may be nil.
+func (p *Proof) IsFinal() bool {
+	return p != nil && p.Stopped && len(p.Groups) > 0 && p.Doubt == "" && p.Leader == ""
+}
+
 // Record is the value of the annotation v1alpha1.AnnotationCopies.
 type Record struct {
 	// Volumes are those that the member has now.
 	Volumes Volumes `json:"volumes"`
 	// History is the latest ID of their history.
 	History string `json:"history,omitempty"`
+	// Term has all the IDs of a leader that is ahead. A takeover changes them.
+	Term string `json:"term,omitempty"`
 	// Run is the result of RunOf when both were last checked. The member counts as a copy only during that run.
 	Run string `json:"run,omitempty"`
 	// Proofs are about the present volumes and earlier ones, the newest first.
@@ -117,14 +122,22 @@ func RunOf(pod *corev1.Pod) string {
 	if !podstate.Ready(pod) {
 		return ""
 	}
-	since := podstate.PodCondition(pod, corev1.PodReady).LastTransitionTime
-	return string(pod.UID) + "/" + since.UTC().Format("20060102T150405")
+	return periodOf(pod, podstate.PodCondition(pod, corev1.PodReady).LastTransitionTime.Time)
 }
 
-// WasUnseen reports whether a PVC had existed for a while when the operator created its StatefulPod, as before a guard or while
-// the operator was down. The member may have taken writes in that time.
-func WasUnseen(pvc *corev1.PersistentVolumeClaim, s *v1alpha1.StatefulPod) bool {
-	return s.CreationTimestamp.Sub(pvc.CreationTimestamp.Time) > noticeTakes
+// ProcessOf identifies the Pod's containers until one of them restarts.
+func ProcessOf(pod *corev1.Pod) string {
+	var last time.Time
+	for _, c := range pod.Status.ContainerStatuses {
+		if running := c.State.Running; running != nil && running.StartedAt.After(last) {
+			last = running.StartedAt.Time
+		}
+	}
+	return periodOf(pod, last)
+}
+
+func periodOf(pod *corev1.Pod, since time.Time) string {
+	return string(pod.UID) + "/" + since.UTC().Format("20060102T150405")
 }
 
 // Present returns the proof about the member's present volumes, or nil. So do the next two functions for other volumes. The record may be nil.

@@ -70,6 +70,17 @@ func HasStarted(pod *corev1.Pod) bool {
 	return pod != nil && slices.ContainsFunc(pod.Status.ContainerStatuses, hasStarted)
 }
 
+// MayHaveBeenReady is false for a Pod that is nil, or is known to have never been Ready. The kubelet sets startTime with the first
+// condition Ready, and changes the time of that condition only with its status (updateStatusInternal in its status manager).
+func MayHaveBeenReady(pod *corev1.Pod) bool {
+	if !HasStarted(pod) {
+		return false
+	}
+	ready := PodCondition(pod, corev1.PodReady)
+	start := pod.Status.StartTime
+	return ready == nil || start == nil || ready.Status == corev1.ConditionTrue || start.Before(&ready.LastTransitionTime)
+}
+
 // StartsNormally reports whether nothing is known to keep a new Pod from becoming Ready. The Pod is nil until it is created.
 func StartsNormally(pod *corev1.Pod) bool {
 	if pod == nil {

@@ -20,9 +20,14 @@ type application struct {
 	Input
 	// histories has the history on the volumes of each running member.
 	histories map[string]string
+	// hidesIDs is true for a system without IDs of its histories, and term is the leader's, if the system has terms.
+	hidesIDs bool
+	term     string
 }
 
-func newApplication() *application {
+func newApplication() *application { return unpolledApplication().poll() }
+
+func unpolledApplication() *application {
 	a := &application{Input: Input{Nodes: map[string]*corev1.Node{}, Now: time.Unix(1000, 0)}, histories: map[string]string{}}
 	for i := range 3 {
 		name := fmt.Sprint("db-", i)
@@ -36,7 +41,7 @@ func newApplication() *application {
 		})
 		a.start(i, "first")
 	}
-	return a.poll()
+	return a
 }
 
 func (a *application) start(i int, history string) *application {
@@ -47,10 +52,11 @@ func (a *application) start(i int, history string) *application {
 	source := corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-" + s.Name}}
 	owner := metav1.NewControllerRef(s, v1alpha1.GroupVersion.WithKind("StatefulPod"))
 	ready := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(a.Now)}
+	started := corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(a.Now)}}
 	a.Pods = append(a.Pods, corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: s.Name, OwnerReferences: []metav1.OwnerReference{*owner}},
 		Spec:       corev1.PodSpec{NodeName: s.Status.Node, Volumes: []corev1.Volume{{VolumeSource: source}}},
-		Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{ready}},
+		Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{ready}, ContainerStatuses: []corev1.ContainerStatus{{State: started}}},
 	})
 	return a
 }
@@ -79,7 +85,14 @@ func (a *application) pollUnder(leader string) *application {
 				same = append(same, other.Name)
 			}
 		}
-		a.Statements[name] = copies.Statement{Proven: len(same) > 0, Groups: [][]string{same}, History: []string{history}, Ahead: name == leader}
+		statement := copies.Statement{Proven: len(same) > 0, Groups: [][]string{same}, History: []string{history}, Ahead: name == leader}
+		switch {
+		case a.hidesIDs:
+			statement.History = nil
+		case statement.Ahead && a.term != "":
+			statement.History = append(statement.History, a.term)
+		}
+		a.Statements[name] = statement
 	}
 	return a.store()
 }
@@ -143,6 +156,47 @@ func TestProofOfStoppedMember(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := newApplication().stop(0)
 			c.then(a)
+			require.Equal(t, c.want, a.verdictOf(0))
+		})
+	}
+}
+
+// Nothing shows whether such a member has restarted on its data or on an emptied volume.
+func TestProofWithoutHistoryIDs(t *testing.T) {
+	for name, c := range map[string]struct {
+		// then happens after db-0 has stopped.
+		then func(*application)
+		want copies.Verdict
+	}{
+		"nothing happens":              {func(a *application) { a.poll() }, copies.Proven},
+		"both copies restart together": {func(a *application) { a.stop(1, 2).start(1, "first").start(2, "first").poll() }, copies.Unproven},
+		"one returns alone":            {func(a *application) { a.stop(1, 2).start(1, "first").poll() }, copies.CopiesDown},
+		"both are unready for a moment": {func(a *application) {
+			for i := range a.Pods {
+				a.Pods[i].Status.Conditions[0].LastTransitionTime = metav1.NewTime(a.Now.Add(time.Second))
+			}
+			a.poll()
+		}, copies.Proven},
+		"they restart in turn, many times": {func(a *application) {
+			for n := range 20 {
+				a.stop(1+n%2).start(1+n%2, "first").poll()
+			}
+		}, copies.Proven},
+		"one restarts in a cluster of its own, and then the other": {func(a *application) {
+			a.stop(1).start(1, "second").poll().stop(2).start(2, "second").poll()
+		}, copies.Unproven},
+		"only the approval of the second restart sees that the first has caught up": {func(a *application) {
+			a.stop(1).start(1, "behind").poll().histories["db-1"] = "first"
+			record := copies.RecordOf(&a.StatefulPods[2])
+			record.Prove(copies.Proof{Groups: [][]copies.Holder{{{Pod: "db-1", Volumes: copies.RecordOf(&a.StatefulPods[1]).Volumes}}}})
+			record.Store(&a.StatefulPods[2].ObjectMeta)
+			a.stop(2).start(2, "first").poll()
+		}, copies.Proven},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := unpolledApplication()
+			a.hidesIDs = true
+			c.then(a.poll().stop(0))
 			require.Equal(t, c.want, a.verdictOf(0))
 		})
 	}
@@ -296,6 +350,11 @@ func TestProofOfLeaderThatIsAhead(t *testing.T) {
 			delete(a.Nodes, "n0")
 			a.stop(0)
 		}, copies.Proven},
+		"its node is out of service, and may return": {func(a *application) {
+			a.Nodes["n0"].Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeOutOfService}}
+			a.stop(0)
+		}, copies.Unproven},
+		"its copies are down too": {func(a *application) { a.stop(0, 1, 2) }, copies.Unproven},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newApplication().pollUnder("db-0")
@@ -314,7 +373,13 @@ func TestProofOfFollowerThatMayHaveLed(t *testing.T) {
 		leader string
 		want   copies.Verdict
 	}{
-		"the leader is the same":           {crashes, "db-0", copies.Proven},
+		"the leader is the same":        {crashes, "db-0", copies.Proven},
+		"the leader has restarted":      {func(a *application) { a.crash(0, 1).start(0, "first") }, "db-0", copies.Unproven},
+		"the leader is in another term": {func(a *application) { a.crash(1).term = "term-3" }, "db-0", copies.Unproven},
+		"the term has changed a poll earlier": {func(a *application) {
+			a.term = "term-3"
+			a.pollUnder("db-0").crash(1)
+		}, "db-0", copies.Proven},
 		"another member leads":             {crashes, "db-2", copies.Unproven},
 		"nobody leads":                     {crashes, "", copies.Unproven},
 		"the leader has crashed before it": {func(a *application) { a.stop(0).crash(1) }, "db-2", copies.Unproven},

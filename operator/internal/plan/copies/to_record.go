@@ -60,9 +60,16 @@ func (p *planner) identify(m *member) {
 		}
 		r.History = statement.History[0]
 	}
-	if isStated && (len(statement.History) > 0 || r.History == "") {
+	if !isStated {
+		return
+	}
+	if r.History == "" {
+		r.Volumes.Origin = copies.ProcessOf(m.pod)
+	}
+	if len(statement.History) > 0 || r.History == "" {
 		r.Run = copies.RunOf(m.pod)
 	}
+	r.Term = termOf(statement)
 }
 
 // recordOnPVCs returns the record that the PVCs have kept, or nil. If that has no proof, the member has run on them unseen.
@@ -217,11 +224,17 @@ func (p *planner) withHeirs(group []copies.Holder) []copies.Holder {
 	all := slices.Clone(group)
 	for _, h := range group {
 		m := p.members[h.Pod]
-		if m == nil || !m.isFresh || !p.stillHas(h) || len(m.record.Present().Groups) != 1 {
+		if !p.stillHas(h) {
 			continue
 		}
-		for _, heir := range m.record.Present().Groups[0] {
-			if !slices.ContainsFunc(all, func(known copies.Holder) bool { return known.Pod == heir.Pod && known.Equal(heir.Volumes) }) {
+		proof := m.record.Present()
+		isCurrent := m.isFresh || proof.IsFinal()
+		if !isCurrent || len(proof.Groups) != 1 {
+			continue
+		}
+		for _, heir := range proof.Groups[0] {
+			isHeir := func(known copies.Holder) bool { return known.Pod == heir.Pod && known.Equal(heir.Volumes) }
+			if p.stillHas(heir) && !slices.ContainsFunc(all, isHeir) {
 				all = append(all, heir)
 			}
 		}

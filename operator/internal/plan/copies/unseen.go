@@ -2,6 +2,7 @@ package copies
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -66,13 +67,25 @@ func leadMayHaveMoved(members map[string]*member, statements map[string]copies.S
 		hasLed := proof != nil && proof.Leader != ""
 		ledAtLastPoll := hasLed && !proof.Stopped
 		leadsNow := statements[name].Ahead
-		if ledAtLastPoll && !leadsNow {
+		if ledAtLastPoll && !m.hasLedThroughout(statements[name]) {
 			return true
 		}
 		hasLeaders = hasLeaders || hasLed || leadsNow
 		isConfirmed = isConfirmed || ledAtLastPoll
 	}
 	return hasLeaders && !isConfirmed
+}
+
+// hasLedThroughout reports whether the member still leads, and has neither restarted nor taken over anew since its record was written.
+func (m *member) hasLedThroughout(s copies.Statement) bool {
+	return s.Ahead && m.record.Term == termOf(s) && m.record.Run == copies.RunOf(m.pod)
+}
+
+func termOf(s copies.Statement) string {
+	if !s.Ahead {
+		return ""
+	}
+	return strings.Join(s.History, " ")
 }
 
 // noteUnseenLead takes a follower for a leader if it has stopped or fallen silent without an approval while the lead may have moved.

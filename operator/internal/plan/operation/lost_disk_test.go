@@ -269,3 +269,33 @@ func TestProofOfApproval(t *testing.T) {
 		require.Contains(t, w.operation(op).Status.Instances[0].Reasons[0].Message, "checks.guard.data")
 	})
 }
+
+// The StatefulPod is created in the second 100.
+func TestHasNeverServed(t *testing.T) {
+	at := func(second int64) metav1.Time { return metav1.Unix(second, 0) }
+	// unready returns a Pod whose containers have started, and whose condition Ready is false since that second.
+	unready := func(created, since int64) *corev1.Pod {
+		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: at(created)}, Status: corev1.PodStatus{
+			StartTime:         new(at(created + 1)),
+			Conditions:        []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: at(since)}},
+			ContainerStatuses: []corev1.ContainerStatus{{RestartCount: 3}},
+		}}
+	}
+	for name, c := range map[string]struct {
+		pvcCreated int64
+		pod        *corev1.Pod
+		want       bool
+	}{
+		"the operator has created the PVC, and the Pod is gone": {100, nil, true},
+		"the first Pod has always crashed":                      {95, unready(95, 96), true},
+		"the first Pod was Ready unseen":                        {95, unready(95, 99), false},
+		"another Pod may have come before":                      {95, unready(99, 100), false},
+		"an older PVC has no Pod":                               {99, nil, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pvc := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: at(c.pvcCreated)}}
+			s := &v1alpha1.StatefulPod{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: at(100)}}
+			require.Equal(t, c.want, hasNeverServed(pvc, s, c.pod))
+		})
+	}
+}

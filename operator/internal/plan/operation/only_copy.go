@@ -3,6 +3,7 @@ package operation
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
@@ -15,6 +16,9 @@ import (
 	"assent.dev/assent/operator/internal/model/storage"
 	"assent.dev/assent/operator/internal/model/workload"
 )
+
+// lostNodePoll is how often to check whether a Node that is out of service has been deleted. That changes no object of the application.
+const lostNodePoll = 10 * time.Second
 
 // onlyCopyObstacle blocks a step that gives a pod's data up without a proof that stands, whatever the policy says and whatever the deadline.
 // The approval is nil before the ACM is asked.
@@ -52,6 +56,9 @@ func (snap *snapshot) onlyCopyObstacle(i *instance, tracked *approval.Tracked) v
 		lack = "no pod with its data is available on another node"
 	}
 	why := v1alpha1.Reason{Code: acmrequest.CodeOnlyCopy, Message: loss + ", and " + lack}
+	if proof != nil && proof.Leader != "" && snap.nodeIsGone(i) {
+		snap.refreshAt = append(snap.refreshAt, snap.in.Now.Add(lostNodePoll))
+	}
 	mayRejoin := proof != nil && proof.Leader != "" && i.old.pod != nil && i.old.pod.Spec.NodeName != "" // a handover may restart a leader
 	if verdict == copies.Unproven && !mayCatchUp && !mayRejoin {
 		why.Kind = v1alpha1.KindFinal

@@ -45,7 +45,8 @@ func (snap *snapshot) memberOf(s *v1alpha1.StatefulPod, pod *corev1.Pod) copies.
 	m := copies.MemberOf(s, pod)
 	request := snap.maintenanceRequestFor(indexKey{s.Spec.Set, s.Spec.Index})
 	m.Node = snap.nodes[s.Status.Node]
-	m.NodeIsGone = snap.in.LostNodes[s.Status.Node] || (request != nil && request.NodeGone && request.Node == s.Status.Node)
+	isLost := snap.in.LostNodes[s.Status.Node] || (request != nil && request.NodeGone && request.Node == s.Status.Node)
+	m.NodeIsGone = isLost && NeedsNodes(snap.in) // unless the Nodes were read, one that is out of service would look deleted
 	return m
 }
 
@@ -103,7 +104,7 @@ func (snap *snapshot) missesProof(i *instance) bool {
 	mayHaveData := func(name string) bool {
 		pvc := snap.pvcs[name]
 		isBound := pvc != nil && pvc.Spec.VolumeName != "" && pvc.DeletionTimestamp == nil
-		return isBound && (s.Status.EverAvailable || copies.WasUnseen(pvc, s))
+		return isBound && !hasNeverServed(pvc, s, i.old.pod)
 	}
 	if s == nil || !slices.ContainsFunc(spodstate.PVCNames(s), mayHaveData) {
 		return false
@@ -114,6 +115,14 @@ func (snap *snapshot) missesProof(i *instance) bool {
 		}
 	}
 	return slices.ContainsFunc(snap.in.Idle, func(b *Block) bool { return b.set == s.Spec.Set && len(b.members) > 0 })
+}
+
+// hasNeverServed reports whether no Pod has been Ready on the PVC. The member's Pod may be nil.
+// A PVC that is older than both the Pod and the StatefulPod may have had another Pod, which the operator has not seen.
+func hasNeverServed(pvc *corev1.PersistentVolumeClaim, s *v1alpha1.StatefulPod, pod *corev1.Pod) bool {
+	isFirstPod := pod != nil && !pvc.CreationTimestamp.Before(&pod.CreationTimestamp)
+	isKnownFromStart := isFirstPod || !pvc.CreationTimestamp.Before(&s.CreationTimestamp)
+	return isKnownFromStart && !s.Status.EverAvailable && !podstate.MayHaveBeenReady(pod)
 }
 
 // whyProofIsEarly returns why an approval is kept for a moment: it names a pod that has just started on new volumes. Without that pod the proof would be
