@@ -13,6 +13,7 @@ SOAK       ?= 5m
 TEAMS_SOAK ?= 10m
 CHAOS      ?= 30m
 CUTS       ?= 20
+EXTENT     ?= 4:$(shell echo $$(($$(date +%s) / 86400 % 365 + 1)))/365
 ONLY       ?=
 CHARTS     ?=
 # Least part of the Rego lines, in per cent, that the policy tests must reach.
@@ -71,6 +72,11 @@ test.seeds: modules
 	$(call say,property tests on new cases and the simulator on $(SEEDS) seeds from $(ASSENT_FIRST_SEED) on)
 	@$(OFFLINE) go test -vet=off -count=1 -timeout 120m $(TESTFLAGS) ./test/simulation \
 		$$(git grep -lE 'property\.Check\(|ASSENT_SEEDS' -- '*_test.go' ':!test/simulation' | xargs dirname | sort -u | sed 's|^|./|')
+
+# The histories of four steps for disks and their copies: each day another part. EXTENT=4:1/1 plays all.
+test.histories: modules
+	$(call say,every history: $(EXTENT))
+	@ASSENT_EXTENT='$(EXTENT)' $(OFFLINE) go test -vet=off -count=1 -v -timeout 0 -run '^TestEveryHistory$$' $(TESTFLAGS) ./test/simulation
 
 # These packages share memory between goroutines. The others are pure functions, commands, or Rego's evaluation.
 CONCURRENT := ./proto/... $(addprefix ./operator/internal/,acm/... controller/... event kube metrics session traces webhook/... wouldhold) \
@@ -306,5 +312,6 @@ test-all.nodes: test-nodes.default test-nodes.firewall test-nodes.power-cuts tes
 test-all.race-integration: test-integration.race test-systems.race
 test-all.packaging: test-integration.packaging test-integration.tour demo
 test-all.versions: test-integration.released test-integration.oldest test-integration.next
+test-all.histories: test.histories
 test-all.limits: test-integration.limits test-integration.teams test.soak test-integration.twins
 test-all.tools: test-integration.tools fuzz mutate

@@ -61,6 +61,7 @@ jobs:
           - race-integration
           - packaging
           - versions
+          - histories
           - limits
           - tools
     runs-on: ubuntu-24.04

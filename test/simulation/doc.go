@@ -12,6 +12,7 @@
 //
 //   - ASSENT_SEEDS (7) is the number of seeds, and ASSENT_FIRST_SEED (1) the first. ASSENT_SEED runs one seed alone.
 //   - ASSENT_HISTORY makes TestHistorySearch replay that one history. Otherwise the number of seeds sets its share.
+//   - ASSENT_EXTENT=STEPS:PART/PARTS says how much TestEveryHistory plays.
 //   - ASSENT_LOG names a file for the whole log.
 //   - ASSENT_MISFORTUNES=all tries every fault after each write. Otherwise the faults take turns. It also upgrades after each write
 //     of the commits before the last release, retires every pair of nodes, and runs the twins with every policy and disk.
@@ -68,10 +69,12 @@
 //   - Assent never deletes the last volume that has an acknowledged key, or its PVC, nor calls its node Clear, without a consent.
 //   - A healthy replicated application gives up any node, and then any other, without a person (TestHealthyHistories).
 //
-// A failure prints its shortest history, and a command that replays it. All histories of four steps are over 30 million, so any run is a share.
-// The search has one set with one local PVC for each pod, and synchronous replication without shards or a quorum. It has no rollouts,
-// autoscalers, overrides, lost writes of the operator, clients that write while the operator is down, or disks that lose data while their
-// member is down.
+// TestEveryHistory plays every sequence of the steps in exhaustiveVerbs, and goes on from each state only once. No two members are alike,
+// since the first leads and the last is scaled in. A failure prints its shortest history, and a command that replays it.
+//
+// Only the drawn histories have outages of the ACM, lag, shards, rollouts, autoscalers, overrides, and steps that do not wait for the
+// operator. No history has several sets, a quorum, a hostPath, a takeover between two polls, a lost write of the operator, files that
+// are deleted under a running process, or an older backup that is restored inside a PVC.
 //
 // # Guarded StatefulSets
 //

@@ -93,22 +93,33 @@ type branch struct {
 // searchShortHistories plays so many different histories, or all if there are fewer.
 func searchShortHistories(t *testing.T, s setup, count int, random *rand.Rand) {
 	root := &branch{}
-	var findings []history
-	var played, failures int
+	var found findings
+	var played int
 	for isDone := false; played < count && !isDone; played++ {
 		r := beginHistory(t, s, 1)
 		isDone = root.walk(r, shortHistory, random)
-		if r.failure == "" {
-			continue
-		}
-		failures++
-		if len(findings) < maxFindings && !slices.ContainsFunc(findings, r.past.contains) {
-			r = shrink(t, r)
-			findings = append(findings, r.past)
-			t.Error(r.report())
-		}
+		found.note(t, r)
 	}
-	t.Logf("%d histories are played, and %d fail", played, failures)
+	t.Logf("%d histories are played, and %d fail", played, found.count)
+}
+
+// findings counts the failures of a search, and has the distinct ones.
+type findings struct {
+	count    int
+	distinct []history
+}
+
+// note reports the run if it has failed in a new way.
+func (f *findings) note(t *testing.T, r *historyRun) {
+	if r.failure == "" {
+		return
+	}
+	f.count++
+	if len(f.distinct) < maxFindings && !slices.ContainsFunc(f.distinct, r.past.contains) {
+		r = shrink(t, r)
+		f.distinct = append(f.distinct, r.past)
+		t.Error(r.report())
+	}
 }
 
 // walk plays a history below the branch that has not been played, and reports whether that was the last one.
@@ -127,10 +138,7 @@ func (b *branch) walk(r *historyRun, steps int, random *rand.Rand) (isDone bool)
 	if b.children[next] == nil {
 		b.children[next] = &branch{}
 	}
-	r.play(next)
-	if !r.operatorAway {
-		r.playIfItApplies(incident{verb: "write"})
-	}
+	r.playAndWrite(next)
 	if b.children[next].walk(r, steps-1, random) {
 		b.open = slices.Delete(b.open, at, at+1)
 		delete(b.children, next)
@@ -145,6 +153,13 @@ func (r *historyRun) possibleEvents() (events []incident) {
 		}
 	}
 	return events
+}
+
+func (r *historyRun) playAndWrite(e incident) {
+	r.play(e)
+	if !r.operatorAway {
+		r.playIfItApplies(incident{verb: "write"})
+	}
 }
 
 func (r *historyRun) playIfItApplies(e incident) {
