@@ -222,6 +222,21 @@ func TestJudge(t *testing.T) {
 	})
 }
 
+func TestAReferenceComesBeforeLabels(t *testing.T) {
+	labels := map[string]string{"application": "spilo", "cluster-name": "db"}
+	b := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: "postgres-db-pdb", Labels: labels}}
+	b.Spec.Selector = &metav1.LabelSelector{MatchLabels: labels}
+	for ref, want := range map[metav1.OwnerReference]string{
+		{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db"}:                "postgresql db",
+		{APIVersion: "apps.kubeblocks.io/v1", Kind: "Component", Name: "other"}: "Component other",
+		{APIVersion: "k8s.mariadb.com/v1alpha1", Kind: "MariaDB", Name: "shop"}: "MariaDB shop",
+	} {
+		b.OwnerReferences = []metav1.OwnerReference{ref}
+		require.Equal(t, want, ownerOf(b).String())
+		require.Equal(t, want, DatabaseOf(&corev1.Pod{ObjectMeta: b.ObjectMeta}).String())
+	}
+}
+
 func TestOwnerOfTarget(t *testing.T) {
 	for _, operator := range operators {
 		owner := Owner{Kind: operator.Kind, Name: "db", Operator: operator}

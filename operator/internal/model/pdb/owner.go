@@ -60,8 +60,29 @@ func OwnerOfTarget(target string) Owner {
 	return Owner{Kind: operators[at].Kind, Name: name, Operator: operators[at]}
 }
 
+// referencedOwner returns the resource of an operator that the references name. Other operators reuse the labels of those in the table,
+// so a reference comes before any label. A workload may itself belong to an operator, and does not count.
+func referencedOwner(refs []metav1.OwnerReference) (owner Owner, found bool) {
+	for _, ref := range refs {
+		isItsKind := func(o *Operator) bool { return ref.Kind == o.Kind && slices.Contains(o.Groups, groupOf(&ref)) }
+		if at := slices.IndexFunc(operators, isItsKind); at >= 0 {
+			return Owner{Kind: ref.Kind, Name: ref.Name, Operator: operators[at]}, true
+		}
+	}
+	for _, ref := range refs {
+		isItsGroup := func(o *Operator) bool { return slices.Contains(o.Groups, groupOf(&ref)) }
+		if !slices.Contains(passiveGroups, groupOf(&ref)) && !slices.ContainsFunc(operators, isItsGroup) {
+			return Owner{Kind: ref.Kind, Name: ref.Name}, true
+		}
+	}
+	return Owner{}, false
+}
+
 // ownerOf returns who maintains the PDB.
 func ownerOf(b *policyv1.PodDisruptionBudget) Owner {
+	if owner, found := referencedOwner(b.OwnerReferences); found {
+		return owner
+	}
 	for _, o := range operators {
 		if name := o.resourceOf(b); name != "" {
 			return Owner{Kind: o.Kind, Name: name, Operator: o}
@@ -79,13 +100,8 @@ func ownerOf(b *policyv1.PodDisruptionBudget) Owner {
 	return Owner{}
 }
 
-// resourceOf returns the name of the resource for which the operator has created the PDB, or "".
+// resourceOf returns the name of the resource for which the operator has created the PDB, by its labels and its name, or "".
 func (o *Operator) resourceOf(b *policyv1.PodDisruptionBudget) string {
-	for _, ref := range b.OwnerReferences {
-		if ref.Kind == o.Kind && slices.Contains(o.Groups, groupOf(&ref)) {
-			return ref.Name
-		}
-	}
 	if b.Spec.Selector == nil || !o.owns(b.Spec.Selector.MatchLabels) {
 		return ""
 	}

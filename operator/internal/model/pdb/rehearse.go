@@ -69,10 +69,13 @@ func HowToRelax(b *policyv1.PodDisruptionBudget) string {
 	return v.fixOr("Relax the PDB for the upgrade.")
 }
 
-// DatabaseOf returns the resource for which an operator of the table runs the pod. It returns the zero value for any other pod.
+// DatabaseOf returns the resource for which an operator runs the pod. It returns the zero value for any other pod.
 func DatabaseOf(pod *corev1.Pod) Owner {
+	if owner, found := referencedOwner(pod.OwnerReferences); found {
+		return owner
+	}
 	for _, o := range operators {
-		if o.owns(pod.Labels) {
+		if o.owns(pod.Labels) && pod.Labels[o.ClusterLabel] != "" {
 			return Owner{Kind: o.Kind, Name: pod.Labels[o.ClusterLabel], Operator: o}
 		}
 	}
