@@ -158,7 +158,24 @@ may_pause if {
 	not input.target.ephemeral == true
 	input.options.own.copies == 0
 	object.get(input.options, ["restart", "outage"], "unavoidable") == "unavoidable"
+	runs_without_replicas
+}
+
+runs_without_replicas if {
 	every shard in data.facts.shards { count(shard.replicas) == 1 }
+}
+
+runs_without_replicas if sheds_emptied_masters
+
+# A cluster without replicas is being scaled in. Redis makes a master that has lost its last slot a replica, so for a while some masters
+# have one. The team wants no more pods than there are masters, and a master has no replica although no pod is down.
+# https://redis.io/docs/latest/operate/oss_and_stack/management/scaling/#redis-cluster-configuration-parameters
+sheds_emptied_masters if {
+	input.options.own.copies == 0
+	input.totals.unexpected.count == 0
+	sum([set.replicas | some set in input.application.sets]) <= count(data.facts.shards)
+	some shard in data.facts.shards
+	count(shard.replicas) == 1
 }
 
 # The setting that lets the only copy restart. It is offered only if the node comes back with its data.
@@ -399,6 +416,14 @@ shards_that_need_pod contains shard if {
 	input.operation.leaves == true
 	some shard, size in data.acm.pod.shard_sizes
 	size - 1 < wanted_copies
+	not is_emptied_master
+}
+
+is_emptied_master if {
+	input.target.shards.leading == 0
+	input.target.shards.last_copy.count == 0
+	every size in data.acm.pod.shard_sizes { size > 1 }
+	sheds_emptied_masters
 }
 
 # A reason whose need goes to the ACM. Unchanged where the ACM would not meet it.

@@ -180,6 +180,33 @@ test_nor_does_a_node_that_is_down_go_where_its_copy_is_needed if {
 	testing.expect(on("steady", object.union_n([seventh, down(6), scale_in(6)])), "approve", set())
 }
 
+# Three masters, of which the first has the emptied master 3 as its only replica.
+shrinking(operation) := {
+	"application": "redis-cluster",
+	"operation": operation,
+	"pods": {name(i): {} | some i in numbers.range(0, 3)},
+	"members": {name(i): {"healthy": true, "caught_up": true, "persists": true} | some i in numbers.range(0, 3)},
+	"shards": {
+		"0-5460": {"leader": name(0), "replicas": [name(0), name(3)], "in_sync": [name(0), name(3)], "min_in_sync": 1},
+		"5461-10922": {"leader": name(1), "replicas": [name(1)], "in_sync": [name(1)], "min_in_sync": 1},
+		"10923-16383": {"leader": name(2), "replicas": [name(2)], "in_sync": [name(2)], "min_in_sync": 1},
+	},
+	"raw": {"redis-cluster": {"not_ok": [], "moving": []}},
+}
+
+wanting(replicas, spec) := judge(object.union(testing.world(spec), {"input": {"application": {"sets": {"redis-cluster": {"replicas": replicas}}}}}))
+
+test_an_emptied_master_leaves_a_cluster_without_replicas if {
+	leaves := shrinking(scale_in(3).operation)
+	testing.expect(wanting(3, leaves), "defer", {"redis_cluster.still_member"})
+	testing.expect(wanting(4, leaves), "defer", {"redis_cluster.still_needed"})
+	testing.expect(wanting(3, object.union(leaves, {"options": {"own": {"copies": 2}}})), "defer", {"redis_cluster.still_needed"})
+	testing.expect(wanting(3, object.union_n([testing.recorded(data.apps.redis_cluster_test.recorded.steady), {"application": "redis-cluster"}, scale_in(5)])), "defer", {"redis_cluster.still_needed"})
+	drain := shrinking({"type": "disruption", "pod": name(1)})
+	wanting(3, drain).verdict == "approve"
+	testing.expect(wanting(4, drain), "defer", {"redis_cluster.only_copy"})
+}
+
 test_a_master_becomes_a_replica_before_it_goes_for_good if {
 	led := object.union(seventh, {"shards": {"0-5460": {"leader": name(6)}}})
 	d := on("steady", object.union(led, scale_in(6)))
