@@ -31,7 +31,7 @@ var (
 	}
 	allocationFailed = facts.Condition{
 		Name: "allocation_failed", Message: "gets no copy of a shard whose allocation has failed too often", Ends: facts.EndsWithCommand,
-		Repair: "retry with POST _cluster/reroute?retry_failed=true",
+		Repair: "remove that cause, and retry the allocation; see https://www.elastic.co/docs/api/doc/elasticsearch/operation/operation-cluster-reroute",
 	}
 	allocationDisabled = facts.Condition{
 		Name: "allocation_disabled", Message: "gets no shards, since allocation is disabled", Ends: facts.EndsWithCommand,
@@ -125,9 +125,7 @@ func (c *Collector) conditionOfRefusal(k *cluster, id, address string) *facts.Co
 	case hasGivenUp && facts.NamesDiskError(failure) && strings.Contains(failure, id):
 		return diskFull.With("")
 	case hasGivenUp:
-		condition := allocationFailed.With(failure)
-		condition.Command = c.curl(k, address, "/_cluster/reroute?retry_failed=true&filter_path=acknowledged", "-XPOST")
-		return condition
+		return allocationFailed.With(failure)
 	}
 	condition := allocationDisabled.With("")
 	if k.state.settings.InEffect(enableAllocation) != nil {

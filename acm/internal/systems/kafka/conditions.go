@@ -39,8 +39,8 @@ func (k *cluster) conditionOf(pod string, m *facts.Member, t *partitionTable) *f
 		return nil
 	case k.quorum.replaced[node] != "":
 		c := newDisk.With("")
-		c.Repair = fmt.Sprintf("run kafka-metadata-quorum.sh remove-controller --controller-id %d --controller-directory-id %s, then add-controller in its pod",
-			node, k.quorum.replaced[node])
+		c.Repair = fmt.Sprintf("remove controller %d with the directory ID %s from the quorum, and add it again; see %s",
+			node, k.quorum.replaced[node], "https://kafka.apache.org/documentation/#kraft")
 		return c
 	case k.pods.Get(pod).Terminating:
 		return nil

@@ -84,7 +84,7 @@ func TestConditions(t *testing.T) {
 		f.newDisk(1)
 		found := f.collect(pods())
 		require.Equal(t, map[string]string{"kafka-1": "new_disk"}, ct.Conditions(found))
-		require.Contains(t, found.Members["kafka-1"].Condition.Repair, "--controller-id 1 --controller-directory-id AQAAAAAAAAAAAAAAAAAAAA")
+		require.Contains(t, found.Members["kafka-1"].Condition.Repair, "controller 1 with the directory ID AQAAAAAAAAAAAAAAAAAAAA")
 	})
 	t.Run("fenced", func(t *testing.T) {
 		f := newFake(t).play()

@@ -39,14 +39,7 @@ func Kind(dir string) collectorapi.Kind {
 					used[ask.Address(p, portAnnotation, port)] = true
 				}
 				servers.KeepOnly(func(address string) bool { return used[address] })
-				f := all.buildFacts(s.Pods(), answers, decision.Unix(now))
-				for pod, m := range f.Members {
-					if m.Condition != nil && m.Condition.Name == inMaintenance.Name {
-						address := ask.Address(s.Pods().Get(pod), portAnnotation, port)
-						m.Condition.Command = mongosh(secrets.To(address), address, endMaintenance)
-					}
-				}
-				return f
+				return all.buildFacts(s.Pods(), answers, decision.Unix(now))
 			},
 			Locate: func(ctx context.Context, p *facts.Pod) ([]string, error) {
 				return dataDirs(ctx, servers, ask.Address(p, portAnnotation, port))

@@ -1,10 +1,8 @@
 package mongodb
 
 import (
-	"net"
 	"slices"
 
-	"assent.dev/assent/acm/internal/model/credentials"
 	"assent.dev/assent/acm/internal/model/facts"
 	"assent.dev/assent/acm/internal/systems/common/ask"
 	"assent.dev/assent/acm/internal/systems/common/election"
@@ -20,11 +18,12 @@ var (
 
 	tooStale = facts.Condition{
 		Name: "needs_rebuild", Message: "is too stale to catch up, since the oplog no longer has what it lacks", Ends: facts.EndsWithCommand,
-		Repair: "resync it from an empty volume; a rebuild needs rejoins_empty in your Policy", CopyCounts: new(false),
+		Repair: "resync it from an empty volume; see https://www.mongodb.com/docs/manual/tutorial/resync-replica-set-member/", CopyCounts: new(false),
 	}
+	// The server counts the requests for that mode, and a request to end it takes back only one, whoever has made it.
 	inMaintenance = facts.Condition{
 		Name: "maintenance", Message: "is in maintenance mode", Ends: facts.EndsWithCommand,
-		Repair: "end its maintenance mode", CopyCounts: new(false),
+		Repair: "end its maintenance mode, unless somebody still needs it; see https://www.mongodb.com/docs/manual/reference/command/replSetMaintenance/", CopyCounts: new(false),
 	}
 	// An unlock spoils a backup that is copying the files, and the server cannot say whether one is. So this condition gives no command.
 	locked = facts.Condition{
@@ -47,9 +46,6 @@ var (
 		Serves: new(false),
 	}
 )
-
-// endMaintenance is the script for mongosh that ends the condition inMaintenance.
-const endMaintenance = "db.adminCommand({replSetMaintenance: false})"
 
 // setConditions gives each pod's member its most important condition. e is the set's election, and may be nil.
 func (s *replicaSet) setConditions(members map[string]*facts.Member, e *facts.Election, outsiders *election.Outsiders, now float64) {
@@ -113,18 +109,4 @@ func (s *replicaSet) conditionOfOutsider(pod string, m *member, e *facts.Electio
 		return cannotJoin.With(seen.HeartbeatError)
 	}
 	return nil
-}
-
-// mongosh returns the command that runs a script in a member's pod. If the ACM needs a login, mongosh asks for the password of root.
-// It returns nil for a member with TLS, since the paths of the certificates in the pod are not known.
-func mongosh(secrets credentials.Folder, address, script string) []string {
-	_, port, err := net.SplitHostPort(address)
-	if err != nil || secrets.Encrypts(address) {
-		return nil
-	}
-	command := []string{"mongosh", "--port", port, "--eval", script}
-	if user, _, err := secrets.Login(""); err == nil && user != "" {
-		command = append(command, "--username", "root", "--authenticationDatabase", "admin")
-	}
-	return command
 }

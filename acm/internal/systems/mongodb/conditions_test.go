@@ -92,11 +92,3 @@ func TestLockHasNoCommand(t *testing.T) {
 	require.Equal(t, "locked", lock.Name)
 	require.Empty(t, lock.Command)
 }
-
-func TestMongosh(t *testing.T) {
-	condition := replay.Facts(t, "steady", startMaintenance).Members["db-1"].Condition
-	command := []string{"mongosh", "--port", "27017", "--eval", "db.adminCommand({replSetMaintenance: false})"}
-	require.Equal(t, command, condition.Command)
-	_, secrets := ct.Login(t, "assent", "secret")
-	require.Equal(t, append(command, "--username", "root", "--authenticationDatabase", "admin"), mongosh(secrets, "10.0.0.1:27017", endMaintenance))
-}

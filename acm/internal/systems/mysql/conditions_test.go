@@ -107,11 +107,9 @@ func TestReplicaConditions(t *testing.T) {
 			require.Equal(t, server, replication(server, "").Facts(t, "steady", stop).Members["db-2"].Condition.Command[0])
 		}
 	})
-	t.Run("one of two primaries keeps its fence", func(t *testing.T) {
-		for recording, want := range map[string]string{"steady": client.LeaveOfflineMode, "two_clusters": ""} {
-			name, statements := conditionOf(edited(t, recording, func(a replicationAnswers) { a["db-0"].Value.Variables["offline_mode"] = "ON" }).Members["db-0"])
-			require.Equal(t, []string{"offline_mode", want}, []string{name, statements}, recording)
-		}
+	t.Run("a primary keeps its fence", func(t *testing.T) {
+		name, statements := conditionOf(edited(t, "steady", func(a replicationAnswers) { a["db-0"].Value.Variables["offline_mode"] = "ON" }).Members["db-0"])
+		require.Equal(t, []string{"offline_mode", ""}, []string{name, statements})
 	})
 	t.Run("only a lag that shrinks is progress", func(t *testing.T) {
 		finder := &conditionFinder{}

@@ -32,17 +32,18 @@ var (
 	}
 	noMajority = facts.Condition{
 		Name: "no_majority", Message: "cannot reach a majority of its group, so its writes hang", Ends: facts.EndsWithCommand,
-		Repair:     "restore the connection to the other members, or set group_replication_force_members once you know that they have stopped",
+		Repair:     "restore the connection to the other members, or force a new membership once you know that they have stopped; see " + manual + "group-replication-network-partitioning.html",
 		VoteCounts: new(false),
 	}
 	noGroup = facts.Condition{
 		Name: "no_group", Message: "is in no group, and neither is another pod", Ends: facts.EndsWithCommand,
-		Repair:     "bootstrap the group on the member that has all transactions, unless the agent does that",
+		Repair:     "bootstrap the group on the member that has all transactions, unless the agent does that; see " + manual + "group-replication-restarting-group.html",
 		VoteCounts: new(false),
 	}
 )
 
 const (
+	manual = "https://dev.mysql.com/doc/refman/8.4/en/"
 	// rejoin also ends the state ERROR, which START alone does not.
 	rejoin = "STOP GROUP_REPLICATION; START GROUP_REPLICATION"
 	// joinTime is how long a server may be outside the group before that is a condition. Each start begins that way.

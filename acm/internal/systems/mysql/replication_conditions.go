@@ -21,7 +21,7 @@ var (
 	// Skipping the transaction would hide that rows are missing.
 	needsRebuild = facts.Condition{
 		Name: "needs_rebuild", Message: "has stopped replicating, and lacks data that its source has", Ends: facts.EndsWithCommand,
-		Repair: "give it a new copy of the primary's data; a rebuild needs rejoins_empty in your Policy", CopyCounts: new(false),
+		Repair: "give it a new copy of the primary's data", CopyCounts: new(false),
 	}
 	// The replica may have data that its source lacks, so no command is known to be safe.
 	replicationError = facts.Condition{
@@ -95,13 +95,10 @@ func conditionOfServer(r *client.Replication, m *facts.Member, hasPrimary bool) 
 			return c
 		}
 	}
-	switch {
-	case r.Variables["offline_mode"] != "ON":
-		return nil
-	case hasPrimary && m.Role != facts.RoleObserver && *m.CaughtUp:
-		return client.WithSQL(client.OfflineMode, uuid, client.LeaveOfflineMode).With("")
+	if r.Variables["offline_mode"] == "ON" {
+		return client.OfflineMode.With("")
 	}
-	return client.OfflineMode.With("")
+	return nil
 }
 
 // conditionOfThreads returns the condition in a row of SHOW REPLICA STATUS, or nil if the replica runs or still tries to connect.

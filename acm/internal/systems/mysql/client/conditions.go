@@ -19,7 +19,7 @@ var (
 	// say that the server serves nobody: a restart would lift that fence.
 	OfflineMode = facts.Condition{
 		Name: "offline_mode", Message: "is in offline mode, and refuses clients", Ends: facts.EndsWithCommand,
-		Repair: "turn offline_mode off, unless it is on for a purpose",
+		Repair: "turn offline_mode off, unless it is on for a purpose; see https://dev.mysql.com/doc/refman/8.4/en/server-system-variables.html#sysvar_offline_mode",
 	}
 )
 
