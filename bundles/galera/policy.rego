@@ -34,10 +34,15 @@ deny contains r if {
 	data.facts.raw.galera.split == true
 	r := {
 		"code": "galera.two_clusters",
-		"message": sprintf("there are two clusters among %s; compare their rows and stop the wrong one", [concat(", ", data.facts.raw.galera.primary)]),
+		"message": sprintf("there are several clusters; %s. Compare their rows", [concat(", ", [position_of(pod) | some pod in data.facts.raw.galera.primary])]),
+		"details": {"members": sort([pod | some pod, member in data.facts.members; member.condition.name == "own_cluster"])},
 		"retry_after": 60,
 	}
 }
+
+position_of(pod) := sprintf("%s is at %s:%v", [pod, substring(member.uuid, 0, 8), member.committed]) if {
+	member := data.facts.raw.galera.members[pod]
+} else := pod
 
 # METADATA
 # title: The others have been Synced for a while

@@ -83,7 +83,9 @@ test_members_join_one_after_another if {
 test_nothing_goes_while_there_are_two_clusters if {
 	d := on(seen("two_clusters"), deploy("db-1"))
 	testing.expect(d, "deny", {"galera.two_clusters"})
-	d.reasons[_].message == "there are two clusters among db-0, db-1, db-2; compare their rows and stop the wrong one"
+	regex.match(`^there are several clusters; db-0 is at \w{8}:\d+, db-1 is at .*, db-2 is at .*\. Compare their rows$`, d.reasons[_].message)
+	apart := {"members": {"db-2": {"condition": {"name": "own_cluster", "message": "m", "ends": "command"}}}}
+	on(seen("two_clusters"), object.union(apart, deploy("db-1"))).reasons[_].details.members == ["db-2"]
 	testing.expect(on(seen("two_clusters"), {"operation": {"type": "scale-out", "pod": "db-3"}}), "approve", set())
 }
 

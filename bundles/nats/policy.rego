@@ -146,6 +146,24 @@ runs_without_jetstream if {
 warn contains r if some r in acm.warn
 
 # METADATA
+# title: A server that is scaled in stays in the meta group
+# description: It counts for each majority until a person removes it.
+# custom:
+#   codes: [nats.stays_peer] # The scaled-in server counts as a peer that is down, until you remove it.
+# related_resources:
+#   - ref: https://docs.nats.io/learn/clustering/scaling-and-peers
+warn contains r if {
+	input.operation.type == "scale-in"
+	input.operation.leaves == true
+	not data.acm.checks.stop.whole
+	"meta" in data.acm.pod.shard_names
+	r := {
+		"code": "nats.stays_peer",
+		"message": sprintf("%s stays in the meta group; once its pod is gone: nats server cluster peer-remove %s", [input.operation.pod, input.operation.pod]),
+	}
+}
+
+# METADATA
 # title: A stream with one replica stays
 # description: No other server has its messages, and JetStream does not move them by itself.
 # custom:

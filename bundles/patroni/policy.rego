@@ -136,7 +136,10 @@ defer contains r if {
 	data.facts.raw.patroni.candidates == []
 	r := {
 		"code": "patroni.no_candidate",
-		"message": "no replica could take over; one must stream, have neither the tag nofailover nor failover_priority 0, and in synchronous mode be a synchronous standby",
+		"message": sprintf(
+			"no replica could take over, so writes would pause until %s is back; %s",
+			[input.operation.pod, "one must stream, have neither the tag nofailover nor failover_priority 0, and in synchronous mode be a synchronous standby"],
+		),
 	}
 }
 

@@ -18,6 +18,21 @@ approve if acm.clear
 warn contains r if some r in acm.warn
 
 # METADATA
+# title: A server that is scaled in stays a Raft peer
+# description: It counts for the majority until a person removes it, or autopilot is set to clean up dead servers.
+# custom:
+#   codes: [vault.stays_peer] # The scaled-in server counts as a voter that is down, until you remove it.
+# related_resources:
+#   - ref: https://developer.hashicorp.com/vault/docs/commands/operator/raft
+warn contains r if {
+	input.operation.type == "scale-in"
+	input.operation.leaves == true
+	not data.acm.checks.stop.whole
+	has_integrated_storage
+	r := {"code": "vault.stays_peer", "message": sprintf("%s stays a Raft peer; once its pod is gone: vault operator raft remove-peer ID", [input.operation.pod])}
+}
+
+# METADATA
 # title: Integrated storage keeps its majority
 # description: Only integrated storage has a Raft index. Without the list of servers, each pod counts as a voter.
 # custom:

@@ -18,6 +18,7 @@ table := {
 	"deadline": {"consent": false, "why": "the node is about to go"},
 	"unseen_drain": {"consent": true, "why": "the ACM has seen no member for too long"},
 	"accepted_loss": {"consent": true, "why": "a person has accepted the loss of this member's data"},
+	"step_consent": {"consent": true, "why": "the team has consented to this step"},
 }
 
 # Some reason may be lifted in this step.
@@ -149,10 +150,30 @@ in_force contains "accepted_loss" if {
 	data.acm.rebuild.deletes
 }
 
+in_force contains "step_consent" if {
+	input.options.operations.consents
+	count(consented_codes) > 0
+}
+
+# Another Operation may get the same name later, so a consent has an end.
+consented_codes contains code if {
+	some consent in input.options.operations.consents
+	consent.operation == input.operation.id
+	consent.pod == input.operation.pod
+	consent.stage == input.operation.stage
+	input.now < consent.until
+	some code in consent.reasons
+}
+
 # The codes that the team's consent to an outage lifts in this step. A bundle can read this set, but cannot call a function.
 accepted_codes := {code | "accepted_outage" in in_force; some code in input.options.restart.final}
 
 # The reasons that each exemption is about.
+
+covers("step_consent", r, _) if {
+	r.code in consented_codes
+	not is_protected(r)
+}
 
 covers("only_pod", r, source) if is_listed(r, source, input.options.restart.only_pod_ignores)
 

@@ -28,7 +28,13 @@ steps := {
 	"deadline": step(three, {"deadline": testing.now + 600}, {}),
 	"unseen_drain": object.remove(step(three, {"unseen": true}, {}), ["members"]),
 	"accepted_loss": step(three, {"type": "swap", "stage": "remove", "cause": "rebuild", "accepts_data_loss": true}, {"guard": {"rejoins_empty": "always"}}),
+	"step_consent": consenting({}),
 }
+
+consenting(changes) := step(three, {"id": "db-0-dis-1", "stage": "remove"}, {"operations": {"consents": [object.union(
+	{"operation": "db-0-dis-1", "pod": "db-0", "stage": "remove", "reasons": ["etcd.membership_unknown", "policy.error"], "until": testing.now + 1},
+	changes,
+)]}})
 
 alarm := {"name": "alarm", "message": "has an alarm", "ends": "configuration", "serves": false}
 
@@ -71,6 +77,15 @@ is_bound_by_law(name, _) if {
 	reason := {"code": "etcd.membership_unknown", "kind": "preference"}
 	not lifts(steps[name], reason)
 	lifts(steps[name], object.union(reason, {"cost": "outage"}))
+}
+
+test_a_consent_lifts_only_its_reasons_of_its_step if {
+	reason := {"code": "etcd.membership_unknown"}
+	lifts(consenting({}), reason)
+	every code in ["etcd.absent_voter", "policy.error"] { not lifts(consenting({}), {"code": code}) }
+	every other in [{"operation": "db-0-dis-2"}, {"pod": "db-1"}, {"stage": "release"}, {"until": testing.now}, {"reasons": ["etcd"]}] {
+		not lifts(consenting(other), reason)
+	}
 }
 
 test_a_teams_preference_that_costs_data_stays if {

@@ -4,11 +4,28 @@
 #   Lists the types of operation that the policy covers. Any other type waits.
 package acm.checks.operations
 
-options := {"types": {
-	"type": "operation types",
-	"required": true,
-	"description": "the types of operation that the policy covers",
-}}
+options := {
+	"types": {
+		"type": "operation types",
+		"required": true,
+		"description": "the types of operation that the policy covers",
+	},
+	"consents": {
+		"type": "list",
+		"description": "single steps that may go on against some reasons, whatever that costs; kubectl assent why prints them",
+		"items": {
+			"operation": {"type": "text", "required": true, "description": "the Operation's name"},
+			"pod": {"type": "text", "required": true, "description": "the step's pod"},
+			"stage": {"type": "text", "required": true, "description": "the step's stage"},
+			"reasons": {"type": "codes", "required": true, "description": "the reason codes that do not count"},
+			"until": {"type": "seconds", "required": true, "description": "when the consent ends, in Unix time"},
+		},
+	},
+	"member_removal": {
+		"type": "text",
+		"description": "how a person removes a member without a pod, in a system that counts it until then",
+	},
+}
 
 # METADATA
 # title: Types without a policy wait

@@ -338,12 +338,15 @@ type Reason struct {
 	// Author is Operator, ACM or Policy. A policy may give any code, also one of the system's. Earlier releases name no author.
 	// +optional
 	Author ReasonAuthor `json:"author,omitempty"`
-	// Kind is UnknownFact, Final, Floor, PDB or SecondPDB, if one of them applies.
+	// Kind is UnknownFact, Final, Floor, AwaitsRemoval, PDB or SecondPDB, if one of them applies.
 	// +optional
 	Kind ReasonKind `json:"kind,omitempty"`
 	// Subject names the one pod or PDB that the reason is about.
 	// +optional
 	Subject string `json:"subject,omitempty"`
+	// Members names the members that a reason without a subject is about, as in db-1,db-2.
+	// +optional
+	Members string `json:"members,omitempty"`
 	// Ends is itself, planned, repair or decision, if the reason's rule declares how it ends.
 	// +optional
 	Ends ReasonEnd `json:"ends,omitempty"`
@@ -407,6 +410,8 @@ const (
 	KindUnknownFact ReasonKind = "UnknownFact"
 	// KindFinal: waiting does not help, since the application is as healthy as it can be.
 	KindFinal ReasonKind = "Final"
+	// KindAwaitsRemoval: no pod runs the reason's members, and they count until a person removes them.
+	KindAwaitsRemoval ReasonKind = "AwaitsRemoval"
 	// KindFloor: the platform's floor gave the reason.
 	KindFloor ReasonKind = "Floor"
 	// KindPDB: a PDB allows no disruption. The subject is what may be patched: the PDB, or the resource of its operator.

@@ -73,8 +73,8 @@ func decisionOf(d *acmv1.Decision) (acmrequest.Decision, error) {
 	return out, readVerdictFields(&out, d)
 }
 
-// reasonsOf converts the first reasons within maxReasonBytes. It keeps all their codes. The remaining bytes go to the subjects and settings, and then
-// to the messages, in order: a subject or a setting that does not fit is dropped, and a message is cut.
+// reasonsOf converts the first reasons within maxReasonBytes. It keeps all their codes. The remaining bytes go to the subjects, settings and members,
+// and then to the messages, in order: a message that does not fit is cut, and any other field is dropped.
 func reasonsOf(all []*acmv1.Reason) (out []v1alpha1.Reason) {
 	left := maxReasonBytes
 	for _, r := range all[:min(len(all), acmv1.MaxReasons)] {
@@ -93,6 +93,7 @@ func reasonsOf(all []*acmv1.Reason) (out []v1alpha1.Reason) {
 	for i := range out {
 		out[i].Subject = keepIfItFits("subject", out[i].Subject)
 		out[i].Setting = keepIfItFits("setting", out[i].Setting)
+		out[i].Members = keepIfItFits("members", out[i].Members)
 	}
 	for i := range out {
 		out[i].Message = acmv1.CutText(all[i].GetMessage(), min(left, acmv1.MaxReasonMessage))

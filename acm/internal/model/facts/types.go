@@ -155,6 +155,9 @@ type Shard struct {
 	MinInSync int      `json:"min_in_sync"`
 }
 
+// UnassignedPrefix begins the name in Shard.Replicas of a copy that no member has yet.
+const UnassignedPrefix = "unassigned-"
+
 // Election is the state of the application's leadership. Since is when this leader, or this
 // absence of one, began, in Unix seconds.
 type Election struct {

@@ -78,7 +78,7 @@ func withModeAndFloor(ctx context.Context, p contract.Policy, q *decision.Questi
 	if b.CannotBeExtended {
 		decision.DropSettings(j.Reasons)
 	}
-	j = j.WithConditions(q, s)
+	j = j.WithMembers(q, s)
 	j = q.WaitOutSilence(j, s)
 	j = keepPrepared(j, q, s)
 	j = j.WithRefusedLogin(q, s)

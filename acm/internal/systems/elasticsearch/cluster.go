@@ -186,7 +186,7 @@ func (k *cluster) buildShard(copies []shardCopy, dataPods int) *facts.Shard {
 	var unassigned []string
 	for _, c := range copies {
 		if c.isUnassigned() {
-			unassigned = append(unassigned, fmt.Sprintf("unassigned-%d", len(unassigned)+1))
+			unassigned = append(unassigned, fmt.Sprint(facts.UnassignedPrefix, len(unassigned)+1))
 			continue
 		}
 		pod := k.podOrNodeName(c.Node)

@@ -1,6 +1,8 @@
 package galera
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"assent.dev/assent/acm/internal/model/facts"
@@ -37,15 +39,22 @@ var (
 	}
 	nonPrimary = facts.Condition{
 		Name: "non_primary", Message: "is in no primary component, and refuses queries", Ends: facts.EndsWithCommand,
-		Repair:     "reconnect the members, or set pc.bootstrap=YES on the most advanced one once you know that no primary component runs",
+		Repair:     "reconnect the members, or reset the quorum once you know that no primary component runs; see " + resettingQuorum,
 		VoteCounts: new(false),
+	}
+	// A member with another history gets a full copy when it joins, which replaces its rows.
+	ownCluster = facts.Condition{
+		Name: "own_cluster", Message: "is in another cluster than the most advanced member", Ends: facts.EndsWithCommand,
+		Repair: "save the rows that only it has, and restart it with settings that make it join the others",
 	}
 	noHistory = facts.Condition{
 		Name: "no_history", Message: "is in a cluster that has formed without knowing any position, and may lack rows", Ends: facts.EndsWithCommand,
-		Repair:     "stop all members, set pc.recovery=FALSE, and bootstrap the most advanced one",
+		Repair:     "stop all members, set pc.recovery=FALSE, and bootstrap the most advanced one; see " + resettingQuorum,
 		VoteCounts: new(false),
 	}
 )
+
+const resettingQuorum = "https://mariadb.com/docs/galera-cluster/high-availability/resetting-the-quorum-cluster-bootstrap"
 
 // component is what the pods with data report about the primary component.
 type component struct {
@@ -55,10 +64,13 @@ type component struct {
 	hasSilentMember bool
 	// hasJoiner is true if a pod tries to join.
 	hasJoiner bool
+	// history is the state UUID of the serving member that has committed most.
+	history string
 }
 
 // componentOf combines the answers of the pods with data.
 func componentOf(answers map[string]ask.Answer[member]) (c component) {
+	c.history = longestHistory(answers)
 	var reporting, counted float64
 	for _, m := range ask.Values(answers) {
 		c.serves = c.serves || isServing(m.status)
@@ -71,6 +83,22 @@ func componentOf(answers map[string]ask.Answer[member]) (c component) {
 	}
 	c.hasSilentMember = counted > reporting
 	return c
+}
+
+// longestHistory returns the state UUID of the serving member that has committed most, or "". Of equal ones, the first pod counts.
+func longestHistory(answers map[string]ask.Answer[member]) (uuid string) {
+	most := -1.0
+	for _, pod := range slices.Sorted(maps.Keys(answers)) {
+		m := answers[pod].Value
+		if m == nil || !isServing(m.status) {
+			continue
+		}
+		if committed := ask.Number(m.status["wsrep_last_committed"]); committed != nil && *committed > most {
+			most = *committed
+			uuid = m.status["wsrep_cluster_state_uuid"]
+		}
+	}
+	return uuid
 }
 
 // receivesState reports whether a server that takes clients is in the state JOINER.
@@ -106,6 +134,8 @@ func (c component) conditionInside(status map[string]string) *facts.Condition {
 		return joining.With("")
 	case status["wsrep_cluster_state_uuid"] == client.NoHistory:
 		return noHistory.With("")
+	case isServing(status) && c.history != "" && status["wsrep_cluster_state_uuid"] != c.history:
+		return ownCluster.With("")
 	case rejectsClients(status):
 		return mysql.WithSQL(rejectsQueries, status["server_uuid"], "SET GLOBAL wsrep_reject_queries = NONE").With("")
 	case status["wsrep_desync"] == on:

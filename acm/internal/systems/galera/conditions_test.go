@@ -42,6 +42,8 @@ func TestConditions(t *testing.T) {
 		"inconsistent":             {evicted, ofTwo, "disconnected"},
 		"no restart without peers": {evicted, alone, "non_primary"},
 		"no history":               {says("wsrep_cluster_state_uuid", client.NoHistory), says(), "no_history"},
+		"another, shorter history": {says("wsrep_cluster_state_uuid", "other", "wsrep_last_committed", "1"), says(), "own_cluster"},
+		"another, longer history":  {says("wsrep_cluster_state_uuid", "other", "wsrep_last_committed", "999"), says(), ""},
 		"wsrep_on is off":          {says("wsrep_cluster_status", "Disconnected", state, ""), says(), ""},
 		"its agent waits":          {waits(history, 5), waits(history, 5), ""},
 		"no connection":            {ask.Answer[member]{Failure: "Error 1040: Too many connections"}, says(), "too_many_clients"},

@@ -43,6 +43,8 @@ type Input struct {
 	Shell           Shell
 	// Network is nil unless the ACM cannot see the members. Only the plugin knows it.
 	Network *Network
+	// RejoinUndeclared is true if the set's policy is known not to say that an empty member rejoins. Only the plugin knows it.
+	RejoinUndeclared bool
 }
 
 // Cause is one reason for a wait. The zero value is none.

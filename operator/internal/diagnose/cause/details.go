@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/spodstate"
 )
 
@@ -23,6 +24,17 @@ func podLog(s situation) Way {
 func logOfSubject(s situation) Way {
 	s.pod = cmp.Or(s.stepReason.Subject, s.pod)
 	return podLog(s)
+}
+
+// logOfMember reads the log of the first member that the step's reason names, and that is known to have a pod.
+func logOfMember(s situation) Way {
+	for _, name := range acmrequest.MembersOf(s.stepReason) {
+		if s.statefulPod(name) != nil {
+			s.pod = name
+			return podLog(s)
+		}
+	}
+	return Way{}
 }
 
 func describeSet(s situation) Way {

@@ -282,9 +282,10 @@ func (f *Finder) traceStep(step Step) Cause {
 	}
 	var root, withoutSetting Cause
 	at := f.situationOf(step.Pod, step)
-	obstacle := f.obstacleFor(step.Pod)
-	at.applicationUnwell = obstacle.Subject != ""
+	worst := f.obstacleFor(step.Pod)
+	at.applicationUnwell = worst.Subject != ""
 	for _, r := range step.Reasons {
+		obstacle := f.obstacleNamedBy(r, step.Pod, worst)
 		c := at.causeOfReason(r)
 		followsFromObstacle := c.advice.followsFromDownPod && at.applicationUnwell
 		// A reason that needs a person stays, unless the obstacle puts the verdict itself in doubt.
@@ -303,6 +304,16 @@ func (f *Finder) traceStep(step Step) Cause {
 		return withoutSetting
 	}
 	return root
+}
+
+// obstacleNamedBy returns the most severe obstacle among the other members that a reason names. It returns worst if there is none, or if
+// worst explains more: a named member may be unwell only because another one is down.
+func (f *Finder) obstacleNamedBy(r v1alpha1.Reason, pod string, worst Cause) Cause {
+	isNamed := func(c Cause) bool { return c.at.pod != pod && slices.Contains(acmrequest.MembersOf(r), c.at.pod) }
+	if at := slices.IndexFunc(f.obstacles, isNamed); at >= 0 {
+		return moreSevere(f.obstacles[at], worst)
+	}
+	return worst
 }
 
 // Obstacles returns the causes of the application's pods that are down or in flight, the most severe first.

@@ -7,6 +7,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/plan/guard"
 )
 
@@ -14,12 +15,12 @@ import (
 // stays guarded.
 
 // goAhead returns the command that completes the step and gives up the least protection. It returns none if the platform's floor holds the
-// step. Where a person has to choose which data stays, it offers only the setting that the rule itself names.
+// step.
 func goAhead(s situation) Way {
 	switch {
 	case s.step == nil, heldByFloor(s.step):
 		return Way{}
-	case s.needsChoiceOfData():
+	case s.needsChoiceOfData() && s.isRebuild():
 		return liftOneCheck(s)
 	case s.awaitsConsentToLoss():
 		return acceptLossOfMember(s)
@@ -27,19 +28,26 @@ func goAhead(s situation) Way {
 		return deletePod(s).withRisk(s.worstCost())
 	case s.isRebuild(): // deleting the Pod rebuilds nothing
 		return forceRelease(s)
+	case s.op.Spec.Type == v1alpha1.SwapPods && slices.ContainsFunc(s.step.Reasons, isOnlyCopy): // no Policy lifts that
+		return giveUpDisk(s)
 	}
-	var byDelete Way
+	forOnePod := consentToStep(s)
 	if s.endsWithDelete() {
-		byDelete = s.retainingPVCs(deletePod(s)).withRisk(s.worstCost())
+		forOnePod = s.retainingPVCs(deletePod(s)).withRisk(s.worstCost())
 	}
-	// A setting lets the policy judge the other pods of a rollout. A drain, or a pod that is down, needs only the one delete.
+	if s.needsChoiceOfData() {
+		return s.chooseData(forOnePod)
+	}
+	// A setting lets the policy judge the other pods of a rollout. A drain, or a pod that is down, needs only its own step.
 	concernsOnePod := s.op.Spec.Type == v1alpha1.Disrupt || s.isUnavailable(s.pod)
 	bySetting := liftOneCheck(s)
-	if bySetting.Command == "" || (concernsOnePod && byDelete.Command != "") {
-		return byDelete
+	if bySetting.Command == "" || (concernsOnePod && s.endsWithDelete()) {
+		return forOnePod
 	}
 	return bySetting
 }
+
+func isOnlyCopy(r v1alpha1.Reason) bool { return acmrequest.SystemCode(r) == acmrequest.CodeOnlyCopy }
 
 func heldByFloor(step *v1alpha1.InstanceStatus) bool {
 	return slices.ContainsFunc(step.Reasons, func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindFloor })
@@ -51,7 +59,7 @@ func (s situation) endsWithDelete() bool {
 	case v1alpha1.Disrupt:
 		return s.isGuarded() || s.op.Spec.Cause == v1alpha1.CauseEviction
 	case v1alpha1.Deployment, v1alpha1.ScaleIn:
-		return s.isGuarded()
+		return s.isGuarded() && s.step.Stage != v1alpha1.StageRelease
 	default:
 		return false
 	}
@@ -87,10 +95,10 @@ func (c Cause) waitsForRepair() bool {
 	if !c.advice.podDown || fault.Input == nil || held.op.Spec.Type == v1alpha1.Disrupt || held.pod == fault.pod {
 		return false
 	}
-	// The next pod would get the revision that has just failed. And under OrderedReady, Kubernetes stops at an unready pod.
+	// Kubernetes alone would stop too: at an updated pod that is not Ready, and under OrderedReady at any such pod.
+	// It would go on beside an updated pod that is Ready, and the release may be the cure of both.
 	isUpdatedAndDown := func(p v1alpha1.StatefulPod) bool { return !p.Status.Available && fault.isUpdated(p.Name) }
-	updateFails := fault.isUpdated(fault.pod) || slices.ContainsFunc(fault.StatefulPods, isUpdatedAndDown)
-	failedItsUpdate := updateFails && held.op.Spec.Type == v1alpha1.Deployment
+	failedItsUpdate := held.op.Spec.Type == v1alpha1.Deployment && slices.ContainsFunc(fault.StatefulPods, isUpdatedAndDown)
 	ordered := held.isGuarded() && held.Set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
 	return failedItsUpdate || (ordered && fault.down != nil && fault.Set == held.Set)
 }

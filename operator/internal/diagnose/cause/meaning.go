@@ -28,8 +28,8 @@ func adviceForRule(r v1alpha1.Reason, step *v1alpha1.InstanceStatus) advice {
 	case v1alpha1.EndsAsPlanned:
 		a.endsWhen = "the planned hold is over"
 	case v1alpha1.EndsWithRepair:
-		a.endsWhen = "the application is healthy, which may need a repair"
-		a.findOut = "why the application is in the state that the message names"
+		a.endsWhen = "what the message names has changed, which may need a repair"
+		a.findOut = "what the message asks for"
 		a.oftenStuck = true
 		a.followsFromDownPod = true
 	case v1alpha1.EndsWithDecision:
@@ -45,6 +45,12 @@ func adviceForRule(r v1alpha1.Reason, step *v1alpha1.InstanceStatus) advice {
 	case m.OnlyOrders() && step.State != v1alpha1.Denied:
 		a.endsWhen = "the pods before it have gone and the members have settled, which happens by itself"
 		a.queued = true
+	case r.Kind == v1alpha1.KindAwaitsRemoval:
+		a.endsWhen = "you have removed " + strings.Join(acmrequest.MembersOf(r), ", ") + " as the message says, or brought their pods back"
+		a.findOut = "whether their pods are gone for good"
+		a.needsPerson = true
+		a.followsFromDownPod = false
+		a.ways = []way{skipChecks} // going back removes no member
 	case r.Code == codeDiskFails && len(step.Needs) == 0:
 		a.endsWhen = "the member can write to its disk again, so free or enlarge its volume; a restart before that may lose data"
 		a.needsPerson = true
@@ -58,6 +64,13 @@ func adviceForRule(r v1alpha1.Reason, step *v1alpha1.InstanceStatus) advice {
 	if r.Kind == v1alpha1.KindFloor {
 		a.endsWhen = "the platform's floor policy no longer objects"
 	}
+	return a
+}
+
+// aboutMembers returns the advice for a reason that waits for the members that it names, and that no fault of theirs explains.
+func (a advice) aboutMembers(names []string) advice {
+	a.findOut = "what keeps " + strings.Join(names, ", ") + " from being healthy and caught up"
+	a.details = []way{logOfMember}
 	return a
 }
 
@@ -96,30 +109,45 @@ func OnlyOrders(r v1alpha1.Reason) bool {
 // unchecked is the risk of a step that no rule has judged.
 const unchecked = "the application may stop or lose data"
 
+// maxClause is how much of a reason's message a risk quotes.
+const maxClause = 120
+
+// withFinding returns the reason's code, and what its rule has found: the message up to the advice that follows a semicolon.
+func withFinding(r v1alpha1.Reason) string {
+	finding, _, _ := strings.Cut(r.Message, "; ")
+	if finding == "" || len(finding) > maxClause {
+		return r.Code
+	}
+	return r.Code + ": " + finding
+}
+
 // worstCost describes the worst result of going ahead against all reasons of the step. It names a stop beside a loss of data.
 func (s situation) worstCost() string {
-	codeByCost := map[v1alpha1.ReasonCost]string{}
+	reasonByCost := map[v1alpha1.ReasonCost]string{}
 	for _, r := range slices.Backward(s.step.Reasons) {
 		if acmrequest.ByPolicy(r) {
-			codeByCost[acmrequest.MeaningOf(r).Cost] = r.Code
+			reasonByCost[acmrequest.MeaningOf(r).Cost] = withFinding(r)
 		}
 	}
-	data, outage, undeclared := codeByCost[v1alpha1.CostsData], codeByCost[v1alpha1.CostsOutage], codeByCost[""]
+	data, outage, undeclared := reasonByCost[v1alpha1.CostsData], reasonByCost[v1alpha1.CostsOutage], reasonByCost[""]
+	isUnjudged := !s.allReasons(acmrequest.ByPolicy) || s.applicationUnwell // the rules have not seen, or may not have seen, all of it
 	switch {
 	case data != "" && outage != "":
 		return "the application may stop (" + outage + "), and data may be lost (" + data + ")"
 	case data != "":
 		return unchecked + " (" + data + ")"
 	case undeclared != "":
-		return unchecked + ", since the rule of " + undeclared + " declares no cost"
-	case !s.allReasons(acmrequest.ByPolicy), s.applicationUnwell: // the rules have not seen, or may not have seen, all of it
+		return unchecked + ", since the rule of " + strings.Split(undeclared, ":")[0] + " declares no cost"
+	case isUnjudged && outage != "":
+		return "the application may stop (" + outage + "), or lose data, since nothing checks this step"
+	case isUnjudged:
 		return unchecked + ", since nothing checks this step"
 	case outage != "":
 		return "the application may stop (" + outage + ")"
-	case codeByCost[v1alpha1.CostsPause] != "":
-		return "requests or a job are interrupted (" + codeByCost[v1alpha1.CostsPause] + ")"
+	case reasonByCost[v1alpha1.CostsPause] != "":
+		return "requests or a job are interrupted (" + reasonByCost[v1alpha1.CostsPause] + ")"
 	}
-	return "the pod goes at a time or in an order that the policy avoids (" + codeByCost[v1alpha1.CostsNothing] + ")"
+	return "the pod goes at a time or in an order that the policy avoids (" + reasonByCost[v1alpha1.CostsNothing] + ")"
 }
 
 // allReasons reports whether the step has reasons, and the function holds for each.
@@ -128,12 +156,14 @@ func (s situation) allReasons(holds func(v1alpha1.Reason) bool) bool {
 	return len(s.step.Reasons) > 0 && !slices.ContainsFunc(s.step.Reasons, fails)
 }
 
-// needsChoiceOfData reports whether a person has to choose which data stays. Such a change should not complete, so no command forces it.
+// needsChoiceOfData reports whether a person has to choose which data stays.
 func (s situation) needsChoiceOfData() bool {
-	return slices.ContainsFunc(s.step.Reasons, func(r v1alpha1.Reason) bool {
-		m := acmrequest.MeaningOf(r)
-		return m.Ends == v1alpha1.EndsWithDecision && m.Cost == v1alpha1.CostsData
-	})
+	return slices.ContainsFunc(s.step.Reasons, isChoiceOfData)
+}
+
+func isChoiceOfData(r v1alpha1.Reason) bool {
+	m := acmrequest.MeaningOf(r)
+	return m.Ends == v1alpha1.EndsWithDecision && m.Cost == v1alpha1.CostsData
 }
 
 // needsText returns the end of "The wait ends when" for a step with these needs.

@@ -2,11 +2,11 @@ package cause
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/spodstate"
 )
 
@@ -17,6 +17,8 @@ const (
 	diskPrefix = "disk_"
 	// needsRebuild names the condition of a member that cannot catch up with the data that it has.
 	needsRebuild = "needs_rebuild"
+	// ownCluster names the condition of a member that has begun another cluster than the others.
+	ownCluster = "own_cluster"
 )
 
 // memberConditions returns the conditions of the set's members: the ACM's newest ones if they were read, and else those of the status.
@@ -61,28 +63,6 @@ func (f *Finder) addMemberConditions() {
 			f.faults[condition.Pod] = c
 		}
 	}
-	f.blameConditions()
-}
-
-// blameConditions makes obstacles of the conditions of healthy members, if a step waits for members that its reason does not name, and no
-// pod is down or in flight. A shard may lack a copy because a member takes none, and a reason about several members has no subject.
-func (f *Finder) blameConditions() {
-	isDown := func(p v1alpha1.StatefulPod) bool { return !p.Status.Available }
-	hasDownPod := func(sibling Input) bool { return slices.ContainsFunc(sibling.StatefulPods, isDown) }
-	blocks := func(c Cause) bool { return !c.advice.blocksNoStep }
-	if slices.ContainsFunc(slices.Collect(maps.Values(f.faults)), blocks) || slices.ContainsFunc(f.in.Siblings, hasDownPod) {
-		return
-	}
-	for pod, c := range f.faults {
-		awaitsOthers := func(step *v1alpha1.InstanceStatus, r v1alpha1.Reason) bool {
-			return step.Pod != pod && r.Subject == "" && awaitsMembers(step, r)
-		}
-		if f.in.hasHold(awaitsOthers) {
-			c.advice.blocksNoStep = false
-			c.advice.podDown = true
-			f.faults[pod] = c
-		}
-	}
 }
 
 // waitsForNewPod reports whether the step has replaced its Pod, so that a condition is that of the new one.
@@ -103,7 +83,7 @@ func (in *Input) isHeldBy(condition v1alpha1.MemberCondition) bool {
 	return in.hasHold(func(step *v1alpha1.InstanceStatus, r v1alpha1.Reason) bool {
 		// A rebuild keeps the old volumes until its own pod is well on the new ones.
 		awaitsOwnPod := step.Stage == v1alpha1.StageRelease && step.Pod == condition.Pod && r.Subject == ""
-		return r.Subject == condition.Pod || awaitsOwnPod
+		return slices.Contains(acmrequest.MembersOf(r), condition.Pod) || awaitsOwnPod
 	})
 }
 

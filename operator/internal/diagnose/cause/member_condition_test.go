@@ -71,7 +71,7 @@ func TestMemberCondition(t *testing.T) {
 			rollout("caught_up.lagging", "cap.full").with(reports(memoryAlarm)), "db-1 has a memory alarm", "kubectl logs db-1", mayHelp,
 		},
 		"expired certificates hide all members": {
-			rollout("quorum.lost").with(drained, unseen, noLogin, reports(expired), reports(of("db-2", expired))),
+			rollout("quorum.lost").with(drained, unseen, noLogin, reports(of("db-2", expired)), reports(expired)),
 			"db-1 has an expired certificate", "kubectl assent restart db -n shop", doesNotHelp,
 		},
 		"a crash says more": {
@@ -92,25 +92,25 @@ func TestMemberCondition(t *testing.T) {
 		require.Equal(t, "db-1 is joining", New(*in).Status().Message)
 		require.Equal(t, "db-2 has a memory alarm", New(*in).OwnCause("db-2", Step{}).Message)
 	})
-	t.Run("a reason that names no member", func(t *testing.T) {
+	t.Run("a reason that names members", func(t *testing.T) {
 		noShards := v1alpha1.MemberCondition{
 			Pod: "db-1", Name: "allocation_disabled", Message: "gets no shards", Ends: v1alpha1.ConditionEndsWithCommand, Command: []string{"curl"},
 		}
-		waitingFor := func(ends v1alpha1.ReasonEnd, cost v1alpha1.ReasonCost) *Input {
+		waitingFor := func(members string) *Input {
 			in := rollout("shards.last_copy").with(labeled, updated(1))
 			in.Set.Status.MemberConditions = []v1alpha1.MemberCondition{noShards}
 			in.Operations[0].Status.Instances[0].Reasons[0] = v1alpha1.Reason{
-				Code: "shards.last_copy", Message: "see db-1", Author: v1alpha1.AuthorPolicy, Ends: ends, Cost: cost,
+				Code: "shards.last_copy", Message: "see db-1", Author: v1alpha1.AuthorPolicy, Ends: v1alpha1.EndsWithRepair, Members: members,
 			}
 			return in
 		}
-		root := rootOf(waitingFor(v1alpha1.EndsWithRepair, v1alpha1.CostsData))
+		root := rootOf(waitingFor("db-1,db-2"))
 		require.Equal(t, "db-1 gets no shards", root.Message)
 		require.Equal(t, "kubectl exec -it db-1 -n shop -- curl", firstForEditor(root).Command)
 
-		require.Equal(t, "see db-1", rootOf(waitingFor(v1alpha1.EndsAsPlanned, v1alpha1.CostsData)).Message, "no message is searched")
-		require.Equal(t, "see db-1", rootOf(waitingFor(v1alpha1.EndsByItself, v1alpha1.CostsPause)).Message)
-		crashing := waitingFor(v1alpha1.EndsWithRepair, v1alpha1.CostsData).with(down("CrashLoopBackOff"))
+		require.Equal(t, "see db-1", rootOf(waitingFor("")).Message, "no message is searched")
+		require.Equal(t, "see db-1", rootOf(waitingFor("db-2")).Message)
+		crashing := waitingFor("db-2").with(down("CrashLoopBackOff"))
 		require.Equal(t, CodeCrashes, rootOf(crashing).Code, "a pod that is down explains the wait")
 	})
 	t.Run("a condition that does not end by itself after all shows its repair", func(t *testing.T) {

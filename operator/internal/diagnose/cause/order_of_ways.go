@@ -106,7 +106,7 @@ func (c Cause) waysOfHeldStep(offered []Way) (ways []Way) {
 	}
 	ahead := c.wayAhead(held)
 	ahead.LastResort = true
-	if !c.advice.needsPerson {
+	if !c.advice.needsPerson && !ahead.onCondition {
 		ahead.Does = "if you cannot wait, " + ahead.Does
 	}
 	ways = append(ways, ahead)
@@ -127,10 +127,15 @@ func (c Cause) wayAhead(held situation) Way {
 	if c.advice.repairOnly && !c.closesOwnNode() {
 		return Way{}
 	}
-	if c.blockedStep == nil || !c.waitsForRepair() {
-		return goAhead(held)
+	if c.blockedStep != nil && c.waitsForRepair() {
+		return goAhead(c.at.waitingStep()) // the update of the pod that is down may be its repair
 	}
-	return goAhead(c.at.waitingStep()) // the update of the pod that is down may be its repair
+	w := goAhead(held)
+	spreadsRelease := c.blockedStep != nil && c.advice.podDown && held.op.Spec.Type == v1alpha1.Deployment && c.at.isUpdated(c.at.pod)
+	if spreadsRelease {
+		w.Risk += ". " + held.pod + " gets the revision that has not cured " + c.at.pod + " yet"
+	}
+	return w
 }
 
 // closesOwnNode reports whether a pod is down for the very maintenance that the held step belongs to. Opening the node calls that off.

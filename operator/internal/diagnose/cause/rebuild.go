@@ -66,8 +66,20 @@ func offerRebuild(s situation, condition string) Way {
 		return Way{}
 	}
 	does := condition + "rebuild " + s.pod + " from the others; its old PVs are kept for a time"
-	return newWay(does, s.kubectlCommand("assent", "rebuild", s.Set.Name, "--pod", s.pod), s.rightTo("patch", setResource, s.Set.Name))
+	w := newWay(does, s.kubectlCommand("assent", "rebuild", s.Set.Name, "--pod", s.pod), s.rightTo("patch", setResource, s.Set.Name))
+	if !s.RejoinUndeclared {
+		return w
+	}
+	// The rebuild alone would wait for that declaration.
+	declare := s.setChecks(does+". A Policy declares first that an empty member rejoins; if yours do not, cancel the rebuild", rejoinsAlways, "")
+	if declare.Command == "" {
+		return Way{}
+	}
+	return declare.followedBy(w)
 }
+
+// rejoinsAlways are the checks of a Policy that allows rebuilds.
+var rejoinsAlways = map[string]any{"guard": map[string]any{"rejoins_empty": "always"}}
 
 // rebuildLostMember offers a rebuild for a member whose data cannot be used again.
 func rebuildLostMember(s situation) Way {
@@ -204,8 +216,7 @@ func restoreAnyway(s situation) Way {
 
 // declareRejoining offers to declare in the team's Policy, or in a new one, that an empty member rejoins.
 func declareRejoining(s situation) Way {
-	checks := map[string]any{"guard": map[string]any{"rejoins_empty": "always"}}
-	return s.setChecks("if you have tested that an empty member rejoins, declare that in the Policy", checks, "").
+	return s.setChecks("if you have tested that an empty member rejoins, declare that in the Policy", rejoinsAlways, "").
 		withRisk("a member that does not rejoin stays down until you cancel its rebuild")
 }
 

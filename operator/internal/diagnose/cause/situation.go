@@ -69,7 +69,10 @@ func (s situation) causeOfReason(r v1alpha1.Reason) Cause {
 		}
 		if s.lacksEvidenceOfProgress(r) {
 			c.advice.uncertain = true
-			c.advice.findOut = "whether the members make progress"
+			c.advice.findOut = "whether the application makes progress"
+		}
+		if names := acmrequest.MembersOf(r); len(names) > 0 && awaitsMembers(s.step, r) && !c.advice.needsPerson {
+			c.advice = c.advice.aboutMembers(names)
 		}
 	case r.Kind == v1alpha1.KindPDB, r.Kind == v1alpha1.KindSecondPDB:
 		c.advice = adviceForPDB(r)

@@ -272,7 +272,7 @@ func TestRiskyCommand(t *testing.T) {
 		"an unready pod is deleted":    {rollout("", "", "guard.not_on_disk").with(labeled, down("")), `^kubectl delete pod db-2`, `lose data`},
 		"the unready pod goes first":   {rollout("cap.full", "", "guard.not_on_disk").with(labeled, down("")), `^kubectl delete pod db-2`, `lose data`},
 		"no cap is raised":             {rollout("cap.full").with(down("")), none, none},
-		"two ensembles are not joined": {rollout("zookeeper.two_ensembles").with(labeled), none, none},
+		"a choice of data is named":    {rollout("zookeeper.two_ensembles").with(labeled), `^kubectl delete pod db-0`, `lose data .* Nothing chooses`},
 		"the floor holds":              {rollout("window.freeze").with(labeled, drained, ofFloor), none, none},
 		"a revision has failed":        {rollout("cap.full", "", "").with(labeled, down("CrashLoopBackOff"), verifying, updated(2)), none, none},
 	} {

@@ -17,6 +17,11 @@ func ReasonOf(r *acmv1.Reason) v1alpha1.Reason {
 			out.Author = v1alpha1.AuthorACM
 		}
 	}
+	details := r.GetDetails().AsMap()
+	out.Members = strings.Join(acmv1.MembersIn(details), ",")
+	if details[acmv1.DetailAwaitsRemoval] == true {
+		out.Kind = v1alpha1.KindAwaitsRemoval
+	}
 	if r.GetKind() == acmv1.ReasonKind_REASON_KIND_UNKNOWN_FACT || strings.HasSuffix(out.Code, "unknown") {
 		out.Kind = v1alpha1.KindUnknownFact
 	}
@@ -35,6 +40,14 @@ func ReasonOf(r *acmv1.Reason) v1alpha1.Reason {
 		out.Setting = r.GetSetting()
 	}
 	return out
+}
+
+// MembersOf returns the members that a reason names.
+func MembersOf(r v1alpha1.Reason) []string {
+	if r.Subject != "" {
+		return []string{r.Subject}
+	}
+	return strings.FieldsFunc(r.Members, func(c rune) bool { return c == ',' })
 }
 
 // isSetting reports whether the text is a short JSON object. It becomes part of a command that a user may copy.

@@ -377,12 +377,13 @@ func statusDiffers(a, b *v1alpha1.OperationStatus) bool {
 	return false
 }
 
-// sameCodes reports whether the reasons have the same codes, kinds and meanings, and agree in whether a policy gave them.
+// sameCodes reports whether the reasons have the same codes, kinds, meanings and members, and agree in whether a policy gave them.
 func sameCodes(stored, next []v1alpha1.Reason) bool {
 	return slices.EqualFunc(stored, next, func(x, y v1alpha1.Reason) bool {
 		sameHolder := x.Code != acmrequest.CodeNodeTurn || x.Subject == y.Subject
+		sameMembers := !acmrequest.ByPolicy(x) || (x.Subject == y.Subject && x.Members == y.Members)
 		sameMeaning := x.Kind == y.Kind && x.Ends == y.Ends && x.Setting == y.Setting
-		return x.Code == y.Code && acmrequest.ByPolicy(x) == acmrequest.ByPolicy(y) && sameMeaning && sameHolder
+		return x.Code == y.Code && acmrequest.ByPolicy(x) == acmrequest.ByPolicy(y) && sameMeaning && sameHolder && sameMembers
 	})
 }
 

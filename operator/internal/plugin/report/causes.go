@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +15,7 @@ import (
 	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/actionrecord"
+	"assent.dev/assent/operator/internal/plugin/scan"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
@@ -60,12 +62,17 @@ type Cause struct {
 	ofPolicy bool
 }
 
+var shippedSystems = sync.OnceValues(scan.Shipped)
+
 // maxCauses limits the causes in one report. Each may cost a call to the ACM.
 const maxCauses = 10
 
 // addPodCauses adds a cause for each chosen pod that is not idle. Pods with the same root cause share one entry.
 func (r *Reporter) addPodCauses(ctx context.Context, answer *Why, set *snapshot.Set, chosen func(*Pod) bool) {
 	r.readNetwork(ctx, set)
+	if systems, err := shippedSystems(); err == nil {
+		set.RejoinUndeclared = systems.LeavesRejoinUndeclared(set.Spec.Policy, set.Policies)
+	}
 	causes := set.Causes(r.Shell, r.Now, nil)
 	isIdleOrOther := func(p Pod) bool { return p.own.Subject == "" || !chosen(&p) }
 	pods := slices.DeleteFunc(podsOf(set, causes), isIdleOrOther)

@@ -26,6 +26,8 @@ type System struct {
 	goesByZone bool
 	// mayHoldPermanently is true if the bundle can hold two members permanently.
 	mayHoldPermanently bool
+	// declaresRejoin is true if the bundle says whether a member with empty volumes rejoins.
+	declaresRejoin bool
 	// plain is true for a primary with replicas: the bundle applies where the other bundles of its image do not.
 	plain bool
 }
@@ -66,6 +68,8 @@ func Shipped() (Systems, error) {
 		s.goesByZone = limits["at_once"] == true
 		restart, _ := checks["restart"].(map[string]any)
 		s.mayHoldPermanently = restart["final"] != nil
+		guard, _ := checks["guard"].(map[string]any)
+		s.declaresRejoin = guard["rejoins_empty"] != nil
 		all = append(all, s)
 	}
 	catalog := all.catalog()

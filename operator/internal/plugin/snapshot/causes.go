@@ -83,6 +83,7 @@ func (s *Set) causeInput(shell cause.Shell, now time.Time, members *Members) cau
 		in.TopDown = guard.UpdatesTopDown(w) && w.Status.CurrentReplicas > 1 && w.Status.CurrentRevision != w.Status.UpdateRevision
 	}
 	in.Policies = s.Policies
+	in.RejoinUndeclared = s.RejoinUndeclared
 	in.RebuildsRefused = s.Status.Cause != nil && s.Status.Cause.RebuildsRefused
 	in.Now = now
 	for i := range s.Operations {

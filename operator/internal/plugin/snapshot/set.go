@@ -26,6 +26,8 @@ type Set struct {
 	Application []*Set
 	// Network is read only for why, and only while the ACM cannot see the members.
 	Network *cause.Network
+	// RejoinUndeclared is as in cause.Input, and is set only for why.
+	RejoinUndeclared bool
 
 	circumstances guarding.Circumstances
 	// InTrialInstallation is true if Assent is installed in the size trial.

@@ -35,6 +35,9 @@ func Troubles(expiredDir, renewedDir string) []Trouble {
 		{"no_space", labeledSample("etcd").unreadyAtSmallQuota(), func(r *Run) []Life {
 			return []Life{{"the label", r.labelAlone, 0}, {"a release raises the quota, one member at a time", r.raisesQuota, 0}}
 		}},
+		{"without_pod", labeledSample("nats").sharingNodes(), func(r *Run) []Life {
+			return []Life{{"the label", r.labelAlone, 0}, {"servers that were scaled in are named", r.namesPeersWithoutPod, 3}}
+		}},
 		{"sealed", labeledSample("vault").readyWhileSealed(keys), func(r *Run) []Life {
 			unseals := func(ctx context.Context) error { return r.unsealsBetweenDrains(ctx, keys) }
 			return []Life{{"the label", r.labelAlone, 0}, {"a sealed server holds the next drain until it is unsealed", unseals, 0}}

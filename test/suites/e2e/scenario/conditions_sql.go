@@ -24,8 +24,7 @@ func SQLTroubles() []Trouble {
 		{"stopped", labeledSample("mysql-replication"), func(r *Run) []Life {
 			return []Life{
 				{"the label", r.allowRebuilds, 0},
-				{"a Policy states that the chart rejoins", r.stateThatReplicaRejoins, 0},
-				{"a replica that lacks a table holds a drain, and is rebuilt", r.rebuildsReplica, 0},
+				{"a replica that lacks a table holds a drain, and one command rebuilds it", r.rebuildsReplica, 0},
 				{"a replica that somebody has stopped is started", r.startsReplica, 0},
 			}
 		}},
@@ -124,14 +123,6 @@ const (
 	brokenReplica = "mysql-replication-1"
 	otherReplica  = "mysql-replication-2"
 )
-
-// stateThatReplicaRejoins also changes the label. A Policy's name has no underscore, so it cannot hide the bundle mysql_replication.
-func (r *Run) stateThatReplicaRejoins(ctx context.Context) error {
-	if err := r.stateThatChartRejoins(ctx); err != nil {
-		return err
-	}
-	return errors.Join(r.settles(ctx, "label --overwrite statefulset mysql-replication assent.dev/policy=mysql-replication"), r.writesOn(ctx))
-}
 
 // runOn runs statements as root, in one session.
 func (r *Run) runOn(ctx context.Context, pod string, statements ...string) error {
