@@ -802,8 +802,12 @@ spec:
                           if the reason's rule declares how it ends.
                         type: string
                       kind:
-                        description: Kind is UnknownFact, Final, Floor, PDB or SecondPDB,
-                          if one of them applies.
+                        description: Kind is UnknownFact, Final, Floor, AwaitsRemoval,
+                          PDB or SecondPDB, if one of them applies.
+                        type: string
+                      members:
+                        description: Members names the members that a reason without
+                          a subject is about, as in db-1,db-2.
                         type: string
                       message:
                         description: Message explains the reason to people.

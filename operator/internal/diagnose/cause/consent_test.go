@@ -77,7 +77,8 @@ func TestMembersWithoutPod(t *testing.T) {
 }
 
 func TestOneCommandDeclaresAndRebuilds(t *testing.T) {
-	in := rollout("caught_up.lagging").with(labeled, withPVC, sick(Sickness{NeedsRebuild: true}))
+	lacksTable := v1alpha1.MemberCondition{Pod: "db-1", Name: needsRebuild, Ends: v1alpha1.ConditionEndsWithCommand}
+	in := rollout("caught_up.lagging").with(labeled, withPVC, reports(lacksTable))
 	in.RejoinUndeclared = true
 	require.Regexp(t, `"rejoins_empty":"always".* create .* label .* && kubectl assent rebuild db --pod db-1`, firstForEditor(rootOf(in)).Command)
 }

@@ -59,7 +59,7 @@ func (s situation) endsWithDelete() bool {
 	case v1alpha1.Disrupt:
 		return s.isGuarded() || s.op.Spec.Cause == v1alpha1.CauseEviction
 	case v1alpha1.Deployment, v1alpha1.ScaleIn:
-		return s.isGuarded() && s.step.Stage != v1alpha1.StageRelease
+		return s.isGuarded()
 	default:
 		return false
 	}

@@ -67,10 +67,10 @@ func offerRebuild(s situation, condition string) Way {
 	}
 	does := condition + "rebuild " + s.pod + " from the others; its old PVs are kept for a time"
 	w := newWay(does, s.kubectlCommand("assent", "rebuild", s.Set.Name, "--pod", s.pod), s.rightTo("patch", setResource, s.Set.Name))
-	if !s.RejoinUndeclared {
+	// The rebuild alone would wait for that declaration. It risks nothing only for a member whose data is known to be of no use.
+	if !s.RejoinUndeclared || s.condition == nil || s.condition.Name != needsRebuild {
 		return w
 	}
-	// The rebuild alone would wait for that declaration.
 	declare := s.setChecks(does+". A Policy declares first that an empty member rejoins; if yours do not, cancel the rebuild", rejoinsAlways, "")
 	if declare.Command == "" {
 		return Way{}
