@@ -304,7 +304,7 @@ test-all.oldest-tour: images
 test-all.servers: test-systems.servers
 test-all.scenarios: test-systems.scenarios test-systems.pool
 test-all.sick: test-systems.sick
-	@$(MAKE) test-integration.default PACKAGES=./operator/internal/diagnose/cause TESTFLAGS='-run TestEveryHold -troubles=1'
+	@$(MAKE) test-integration.default PACKAGES=./operator/internal/diagnose/cause TESTFLAGS='-run TestEveryHold -bundles=. -troubles=1'
 test-all.rebuild: test-systems.rebuild
 test-all.faults: test-systems.untidy test-systems.faults simulate
 test-all.operators: test-systems.operators test-systems.operated test-integration.neighbors

@@ -4,6 +4,7 @@ package holdstest
 
 import (
 	"io/fs"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -27,8 +28,8 @@ type Hold struct {
 	Sent *acmv1.Decision
 }
 
-// Each calls check with each hold, in a parallel subtest for each shipped bundle. It leaves out states with more troubles.
-func Each(t *testing.T, maxTroubles int, check func(t *testing.T, policy string, h Hold)) {
+// Each calls check with each hold, in a parallel subtest for each shipped bundle that matches. It leaves out states with more troubles.
+func Each(t *testing.T, names *regexp.Regexp, maxTroubles int, check func(t *testing.T, policy string, h Hold)) {
 	library, err := compile.CachingLibrary()
 	require.NoError(t, err)
 	gate := engine.Gate(library, time.Minute)
@@ -37,6 +38,9 @@ func Each(t *testing.T, maxTroubles int, check func(t *testing.T, policy string,
 	require.NoError(t, err)
 	for _, folder := range folders {
 		policy := strings.ReplaceAll(folder.Name(), "-", "_")
+		if !names.MatchString(policy) {
+			continue
+		}
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
 			content, err := bundle.Shipped(bundles.Files(), policy)

@@ -63,7 +63,9 @@ func (s situation) chooseData(otherwise Way) Way {
 // membersThatGiveWay returns the set's pods that a reason about a choice of data names, and whose conditions say that they stand apart.
 func (s situation) membersThatGiveWay() (pods []string) {
 	for _, c := range s.memberConditions() {
-		namesIt := func(r v1alpha1.Reason) bool { return isChoiceOfData(r) && slices.Contains(acmrequest.MembersOf(r), c.Pod) }
+		namesIt := func(r v1alpha1.Reason) bool {
+			return isChoiceOfData(r) && slices.Contains(acmrequest.MembersOf(r), c.Pod)
+		}
 		if c.Name == ownCluster && slices.ContainsFunc(s.step.Reasons, namesIt) {
 			pods = append(pods, c.Pod)
 		}

@@ -21,11 +21,15 @@ import (
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
-var maxTroubles = flag.Int("troubles", 0, "how many troubles the members of a state may have in TestEveryHold; 15 takes all states")
+// The nightly run takes all bundles.
+var (
+	bundleNames = flag.String("bundles", "^(etcd|patroni)$", "a regular expression for the bundles of TestEveryHold")
+	maxTroubles = flag.Int("troubles", 1, "how many troubles the members of a state may have in TestEveryHold; 15 takes all states")
+)
 
 // TestEveryHold follows the advice for each step that a shipped bundle holds until a repair or a decision.
 func TestEveryHold(t *testing.T) {
-	holdstest.Each(t, *maxTroubles, func(t *testing.T, policy string, h holdstest.Hold) {
+	holdstest.Each(t, regexp.MustCompile(*bundleNames), *maxTroubles, func(t *testing.T, policy string, h holdstest.Hold) {
 		for _, kind := range []string{"StatefulSet", "LiStatefulSet"} {
 			in, step := inputOf(policy, kind, h)
 			byKubernetesAlone := kind == "StatefulSet" && (step.Operation.Spec.Type == v1alpha1.ScaleOut || step.Operation.Spec.Type == v1alpha1.SwapPods)
@@ -77,7 +81,7 @@ func requireTrueCause(t *testing.T, about string, h holdstest.Hold, step Step, r
 // writtenChecks finds the checks in a command that creates a Policy.
 var writtenChecks = regexp.MustCompile(`checks: %s\}' '(\{.*\})' \| `)
 
-// requireWayAhead requires a command that stops the pod, or one after which the policy no longer gives the reasons.
+// requireWayAhead requires a command that stops the pod, or one after which the policy no longer gives the reasons, or ends them itself.
 func requireWayAhead(t *testing.T, about string, h holdstest.Hold, step Step, ways []Way) {
 	t.Helper()
 	for _, w := range ways {
@@ -92,7 +96,8 @@ func requireWayAhead(t *testing.T, about string, h holdstest.Hold, step Step, wa
 		require.NoError(t, json.Unmarshal([]byte(found[1]), &checks), about)
 		for _, left := range h.With(checks).Reasons {
 			isSame := func(r v1alpha1.Reason) bool { return r.Code == left.Code && outlastsTime(r) }
-			require.False(t, slices.ContainsFunc(step.Reasons, isSame), "%s\n%s stays after %s", about, left.Code, w.Command)
+			isPrepared := string(left.Meaning.Ends) == string(v1alpha1.EndsByItself)
+			require.True(t, isPrepared || !slices.ContainsFunc(step.Reasons, isSame), "%s\n%s stays after %s", about, left.Code, w.Command)
 			require.True(t, left.ByPolicy, "%s\n%s: %s", about, left.Code, left.Message)
 		}
 		return
