@@ -23,7 +23,7 @@ import (
 
 // The nightly run takes all bundles.
 var (
-	bundleNames = flag.String("bundles", "^(etcd|patroni)$", "a regular expression for the bundles of TestEveryHold")
+	bundleNames = flag.String("bundles", "^patroni$", "a regular expression for the bundles of TestEveryHold")
 	maxTroubles = flag.Int("troubles", 1, "how many troubles the members of a state may have in TestEveryHold; 15 takes all states")
 )
 
