@@ -33,6 +33,7 @@ ends_with_handover(r) if {
 	input.target.goes_down == true
 	input.target.shards.leading > 0
 	every size in data.acm.pod.shard_sizes { size > 1 }
+	count(failing_successors) == 0
 }
 
 # METADATA
