@@ -34,6 +34,7 @@ ends_with_handover(r) if {
 	input.target.shards.leading > 0
 	every size in data.acm.pod.shard_sizes { size > 1 }
 	count(failing_successors) == 0
+	count(shards_that_need_pod) == 0
 }
 
 # METADATA
