@@ -32,6 +32,7 @@ ends_with_handover(r) if {
 	r.code == "guard.not_on_disk"
 	input.target.goes_down == true
 	input.target.shards.leading > 0
+	leadership_moves_first
 	every size in data.acm.pod.shard_sizes { size > 1 }
 	count(failing_successors) == 0
 	count(shards_that_need_pod) == 0
