@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -64,8 +65,9 @@ func printStates(out io.Writer, name string, r exhaustive.Report) {
 	if r.Recording != "" {
 		fmt.Fprintf(out, "%s: the states have the raw facts of recording %s\n", name, r.Recording)
 	}
-	if len(r.SetAside) > 0 {
-		fmt.Fprintf(out, "%s: the states were tried without %s, which would hold even a healthy application there\n", name, strings.Join(r.SetAside, " and "))
+	for _, code := range r.SetAside {
+		why := cmp.Or(r.Undecided[code], "it fires although no pod has a fault; the states have a fixed time, and lack facts such as a member's lag")
+		fmt.Fprintf(out, "%s: the states were tried without %s, so only your tests check it. In the states, %s\n", name, code, why)
 	}
 	tried := fmt.Sprintf("%d of %d states", r.States, r.AllStates)
 	switch {
@@ -85,7 +87,7 @@ func printStates(out io.Writer, name string, r exhaustive.Report) {
 // describeApprovals says in how many of the tried states a Ready pod may be restarted.
 func describeApprovals(r exhaustive.Report) string {
 	if r.Approving == 0 {
-		return fmt.Sprintf("no state approves the restart of a Ready pod, and %d would without %s", r.ApprovingLater, strings.Join(r.SetAside, " and "))
+		return fmt.Sprintf("%d states approve the restart of a Ready pod without %s", r.ApprovingLater, strings.Join(r.SetAside, " and "))
 	}
 	return fmt.Sprintf("%d states approve the restart of a Ready pod", r.Approving)
 }

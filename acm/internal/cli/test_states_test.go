@@ -25,7 +25,8 @@ func TestStates(t *testing.T) {
 		policy string
 		want   []string
 	}{
-		"a rule on a raw fact hides no warning": {withoutQuorum + rawRule, []string{losesMajority, "no state approves", "tried without team.queue"}},
+		"a rule on a raw fact hides no warning": {withoutQuorum + rawRule, []string{losesMajority, "Ready pod without team.queue", "tried without team.queue, so only your tests check it"}},
+		"a set-aside rule names its fact":       {withoutQuorum + strings.Replace(rawRule, "not short", "short", 1), []string{"In the states, the rule cannot be decided while data.facts.raw.http.db-2.queue is unknown"}},
 		"raw facts come from a recording":       {withoutQuorum + rawRule + recordings, []string{losesMajority, "recording calm", "states approve"}},
 		"lag is mapped and not checked":         {strings.Replace(withoutQuorum, "voter", "caught_up", 1), []string{"another member has not caught up"}},
 		"nothing is approved":                   {withoutQuorum + "  checks: {operations: {types: [scale-out]}}\n", []string{"so they prove nothing"}},
@@ -83,6 +84,21 @@ func TestSetting(t *testing.T) {
 		return mapped("raw: '{paused: ("+program+"), unread: (.other // 0)}'", bodies...) + "  rego: |\n" +
 			holdIf + "data.facts.raw.http[input.operation.pod].paused\n" + fmt.Sprintf(waits, `{"raw": {"http": {"db-0": {"paused": true}}}}`)
 	}
+	// reads has a rule with one condition, and a test that gives these raw facts.
+	reads := func(collector, condition, raw string) string {
+		return "  collectors: {" + collector + "}\n  rego: |\n" + holdIf + condition + "\n" + fmt.Sprintf(waits, `{"raw": `+raw+`}`)
+	}
+	perPod := func(settings, path, raw string) string {
+		return reads("http: {max_age_seconds: 10, port: 80, settings: {"+settings+"}}", "data.facts.raw.http"+path+" == true", `{"http": `+raw+`}`)
+	}
+	job := func(path, raw string) string {
+		const jobs = "objects: {max_age_seconds: 10, settings: {jobs: {api_version: batch/v1, resource: jobs, name: backup}}}"
+		return reads(jobs, "data.facts.raw.objects.jobs"+path, `{"objects": {"jobs": `+raw+`}}`)
+	}
+	depth := func(query, condition, raw string) string {
+		server := "prometheus: {max_age_seconds: 60, settings: {url: 'http://p:9090', raw: {depth: '" + query + "'}}}"
+		return reads(server, "data.facts.raw.prometheus.depth"+condition, `{"prometheus": {"depth": `+raw+`}}`)
+	}
 	const guessed = "the mapping pod.raw.paused gives false if "
 	for name, c := range map[string]struct{ spec, warning string }{
 		"a misspelled key with a default": {pause(".pasued // false", "paused: false"), `reads the key "pasued", which no recorded answer has; did you mean "paused"?`},
@@ -98,6 +114,20 @@ func TestSetting(t *testing.T) {
 
 		"a number that is recorded as a text": {lowDisk(`"80"`), "data.facts.raw.http.db-0.free is text in the recordings, and never a number"},
 		"a number that is recorded":           {lowDisk("80"), ""},
+
+		"a pod's fact without the pod":      {perPod("pod: {path: /s, raw: '{busy}'}", ".busy", `{"busy": true}`), `raw.http has the facts by pod, and "busy" is no pod`},
+		"a whole answer without the pod":    {perPod("pod: {path: /s, raw: .}", ".gc.busy", `{"gc": {"busy": true}}`), `"gc" is no pod`},
+		"a further request without the pod": {perPod("more: {gc: {path: /gc, raw: '{busy}'}}", ".gc.busy", `{"gc": {"busy": true}}`), `raw.http.gc has the facts by pod`},
+		"a cluster's fact beside the pods":  {perPod("pod: {path: /s, raw: '{a}'}, cluster: {url: 'http://c/', raw: '{busy}'}", ".busy", `{"busy": true}`), ""},
+
+		"a count as a boolean":       {job(".backup.status.active == true", `{"backup": {"status": {"active": true}}}`), "jobs.backup has true or false in status.active, where jobs have a whole number"},
+		"an object without its name": {job(".status.active == 1", `{"status": {"active": 1}}`), `jobs has the objects by their names, as in jobs["backup"].metadata`},
+		"a field that no Job has":    {job(".backup.status.running == 1", `{"backup": {"status": {"running": 1}}}`), "has the field status.running, which jobs never have"},
+
+		"a list in a comparison": {depth("sum by (q) (d)", " > 9", "10"), "data.facts.raw.prometheus.depth is a list, but is compared with 9"},
+		"a list as a number":     {depth("100 * sum by (q) (d) / sum by (q) (e)", " == 10", "10"), "data.facts.raw.prometheus.depth is a list, and never a number"},
+		"the entries of a list":  {depth("sum by (q) (d)", "[_].value > 9", `[{"labels": {"q": "a"}, "value": 10}]`), ""},
+		"the maximum of a list":  {depth("max(sum by (q) (d))", " > 9", "10"), ""},
 
 		"a ConfigMap with a boolean": {frozen("true"), "spec.tests:1: test_waits proves nothing, since no collector gives its facts: data.facts.raw.objects.flags.db"},
 		"a ConfigMap with a text":    {frozen(`"true"`), ""},

@@ -188,7 +188,8 @@ func Raw(settings map[string]any) *facts.Shape {
 			shape = keyedByName(shape) // by item
 		}
 		if q.isPerPod() {
-			shape = keyedByName(shape) // by pod
+			shape = keyedByName(shape)
+			shape.ByPod = true
 		}
 		raw.Keys[name] = shape
 	}
@@ -199,6 +200,7 @@ func Raw(settings map[string]any) *facts.Shape {
 		if raw.Open {
 			return nil // A name may be a pod's, or one that the cluster gives.
 		}
+		raw.ByPod = raw.Rows == nil // The cluster's mapping may give rows too.
 		raw.Rows = cmp.Or(shapeOf(s.Pod.Raw.query), &facts.Shape{Open: true})
 	}
 	return raw

@@ -1,10 +1,14 @@
 package objects
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -38,9 +42,6 @@ func decodeAs[T any](text []byte) error {
 	return err
 }
 
-// decodeMetadata is for any other resource, of which only the metadata has a known type.
-func decodeMetadata(text []byte) error { return json.Unmarshal(text, &metav1.PartialObjectMetadata{}) }
-
 // WhyNever returns why the API server never returns one of these objects, or "". raw is data.facts.raw.objects, and the text begins with
 // the object's path below that.
 func WhyNever(settings, raw map[string]any) string {
@@ -49,25 +50,74 @@ func WhyNever(settings, raw map[string]any) string {
 		return "" // Check reports that.
 	}
 	for _, key := range slices.Sorted(maps.Keys(lists)) {
-		decode := decoders[lists[key].APIVersion+"/"+lists[key].Resource]
-		if decode == nil {
-			decode = decodeMetadata
-		}
+		list := lists[key]
 		byName, isObject := raw[key].(map[string]any)
+		lacksName := fmt.Sprintf(".%s has the objects by their names, as in %[1]s[%q].metadata; add that level to the test and the rule", key, cmp.Or(list.Name, "NAME"))
 		if raw[key] != nil && !isObject {
-			return fmt.Sprintf(".%s has the objects by their names", key)
+			return lacksName
 		}
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
-			text, err := json.Marshal(byName[name])
+			err := list.checkObject(byName[name])
 			if err == nil {
-				err = decode(text)
+				continue
 			}
-			if err != nil {
-				return fmt.Sprintf(".%s.%s is not one of %s: %v", key, name, lists[key].Resource, err)
+			if list.decoder() != nil && list.checkObject(byName) == nil {
+				return lacksName
 			}
+			return fmt.Sprintf(".%s.%s %s", key, name, describeMismatch(err, list.Resource))
 		}
 	}
 	return ""
+}
+
+// decoder returns nil for a resource of which only the metadata has a known type.
+func (l List) decoder() func([]byte) error { return decoders[l.APIVersion+"/"+l.Resource] }
+
+// checkObject returns an error if a value cannot be one of the list's objects.
+func (l List) checkObject(value any) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	if decode := l.decoder(); decode != nil {
+		return decode(text)
+	}
+	return json.Unmarshal(text, &metav1.PartialObjectMetadata{})
+}
+
+// describeMismatch puts an error of checkObject into the words of a rule's author. The text follows the object's path.
+func describeMismatch(err error, resource string) string {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if wrong.Field == "" {
+			return "is no object"
+		}
+		given, _, _ := strings.Cut(wrong.Value, " ")
+		return fmt.Sprintf("has %s in %s, where %s have %s; use that type in the test and the rule", jsonWords[given], wrong.Field, resource, describeType(wrong.Type))
+	}
+	if unknown, ok := errors.AsType[strictjson.FieldError](err); ok {
+		return fmt.Sprintf("has the field %s, which %s never have; `kubectl explain %[2]s --recursive` lists their fields", unknown.FieldPath(), resource)
+	}
+	return fmt.Sprintf("has a value that the API server refuses for %s: %v", resource, err)
+}
+
+// jsonWords has the words for the Value of a json.UnmarshalTypeError.
+var jsonWords = map[string]string{"bool": "true or false", "string": "text", "number": "a number", "array": "a list", "object": "an object"}
+
+func describeType(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.Bool:
+		return jsonWords["bool"]
+	case reflect.String:
+		return jsonWords["string"]
+	case reflect.Int32, reflect.Int64:
+		return "a whole number"
+	case reflect.Slice:
+		if t.Elem().Kind() == reflect.Uint8 {
+			return "text in base64"
+		}
+		return jsonWords["array"]
+	}
+	return jsonWords["object"]
 }
 
 // IsTypedField reports whether WhyNever checks the last of these keys below data.facts.raw.objects. It does not check the name of an
@@ -78,5 +128,5 @@ func IsTypedField(settings map[string]any, keys []string) bool {
 		return false
 	}
 	hasFreeKeys := slices.Contains([]string{"labels", "annotations", "data"}, keys[len(keys)-2])
-	return !hasFreeKeys && decoders[lists[keys[0]].APIVersion+"/"+lists[keys[0]].Resource] != nil
+	return !hasFreeKeys && lists[keys[0]].decoder() != nil
 }

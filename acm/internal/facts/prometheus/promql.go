@@ -18,7 +18,7 @@ func Doubts(settings map[string]any) (doubts []string) {
 	if err != nil {
 		return nil
 	}
-	promQL := parser.NewParser(parser.Options{EnableExperimentalFunctions: true, EnableBinopFillModifiers: true})
+	promQL := newParser()
 	for _, part := range []struct {
 		name    string
 		queries map[string]string
@@ -40,4 +40,38 @@ func Doubts(settings map[string]any) (doubts []string) {
 		}
 	}
 	return doubts
+}
+
+func newParser() parser.Parser {
+	return parser.NewParser(parser.Options{EnableExperimentalFunctions: true, EnableBinopFillModifiers: true})
+}
+
+// Grouped returns the names of a server's raw queries that keep labels with `by`. Their facts are lists, as rawFact decides.
+func Grouped(settings map[string]any) (names []string) {
+	s, err := Parse(settings, decision.ApplicationRef{Namespace: "default", Name: "app"})
+	if err != nil || s.port != 0 {
+		return nil
+	}
+	for name, query := range s.Raw {
+		expression, err := newParser().ParseExpr(query)
+		if err == nil && keepsLabels(expression) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// keepsLabels reports whether an expression names labels that its result has. It returns false if that depends on the series.
+func keepsLabels(expression parser.Expr) bool {
+	switch e := expression.(type) {
+	case *parser.ParenExpr:
+		return keepsLabels(e.Expr)
+	case *parser.AggregateExpr:
+		return !e.Without && len(e.Grouping) > 0
+	case *parser.BinaryExpr:
+		// In PromQL, on and ignoring can drop labels, and the set operators can give the series of either side.
+		choosesLabels := e.VectorMatching != nil && (e.VectorMatching.On || len(e.VectorMatching.MatchingLabels) > 0)
+		return !choosesLabels && !e.Op.IsSetOperator() && (keepsLabels(e.LHS) || keepsLabels(e.RHS))
+	}
+	return false
 }

@@ -151,5 +151,5 @@ func Raw(settings map[string]any) *facts.Shape {
 		values.Keys["unknown"] = nil
 		return values
 	}
-	return &facts.Shape{Keys: map[string]*facts.Shape{"unknown": nil}, Rows: values}
+	return &facts.Shape{Keys: map[string]*facts.Shape{"unknown": nil}, Rows: values, ByPod: true}
 }

@@ -12,6 +12,8 @@ type Shape struct {
 	Keys map[string]*Shape
 	// Rows is the shape of the values under all other keys, if those are names such as pod names. Otherwise it is nil.
 	Rows *Shape
+	// ByPod is true if the name of each row is a pod's.
+	ByPod bool
 	// Open says that there may be other keys.
 	Open bool
 }
@@ -45,6 +47,21 @@ func (s *Shape) Missing(path []string) (at int, known []string) {
 		s = below
 	}
 	return -1, nil
+}
+
+// At returns the shape of the value at a path, or nil if that is unknown.
+func (s *Shape) At(path []string) *Shape {
+	for _, key := range path {
+		if s == nil {
+			return nil
+		}
+		below, there := s.Keys[key]
+		if !there {
+			below = s.Rows
+		}
+		s = below
+	}
+	return s
 }
 
 // Has reports whether the key may exist.

@@ -74,6 +74,18 @@ func (m Manifest) RawShape(collector string) *facts.Shape {
 	return collectors[collector].raw(m.Collectors[collector].Given())
 }
 
+// RawTypes returns the types that are known below data.facts.raw.<collector>. The result is never nil.
+func (m Manifest) RawTypes(collector string) *rawtypes.Schema {
+	if collector != "prometheus" {
+		return cmp.Or(rawtypes.OfCollector(collector), &rawtypes.Schema{})
+	}
+	types := &rawtypes.Schema{Properties: map[string]*rawtypes.Schema{}}
+	for _, name := range prometheus.Grouped(m.Collectors[collector].Given()) {
+		types.Properties[name] = &rawtypes.Schema{Type: "array", Items: &rawtypes.Schema{}}
+	}
+	return types
+}
+
 // MissingRaw returns why a path below data.facts.raw never exists, or "" if it may. A key in braces matches any key.
 func (m Manifest) MissingRaw(path string) string {
 	keys := strings.Split(strings.NewReplacer("{pod}", "", "{subject}", "").Replace(path), ".")
@@ -83,7 +95,7 @@ func (m Manifest) MissingRaw(path string) string {
 	if i, known := m.RawShape(keys[0]).Missing(keys[1:]); i >= 0 {
 		return "no " + Suggest(keys[i+1], known)
 	}
-	schema := cmp.Or(rawtypes.OfCollector(keys[0]), &rawtypes.Schema{})
+	schema := m.RawTypes(keys[0])
 	if i, parent := FirstWrongKey(schema, keys[1:]); i >= 0 {
 		return "no " + Suggest(keys[i+1], sortedKeys(parent.Properties))
 	}

@@ -22,7 +22,7 @@ func (c *checker) chooseRecording(ctx context.Context, recordings []recordedRaw)
 	for i, r := range recordings {
 		candidates[i] = *c
 		candidates[i].recorded = r
-		candidates[i].setAside = candidates[i].findStandingHolds(ctx)
+		candidates[i].setAside, candidates[i].undecided = candidates[i].findStandingHolds(ctx)
 	}
 	*c = slices.MinFunc(candidates, func(a, b checker) int {
 		return len(slices.Concat(a.setAside[:]...)) - len(slices.Concat(b.setAside[:]...))
@@ -33,7 +33,9 @@ func (c *checker) chooseRecording(ctx context.Context, recordings []recordedRaw)
 type codesByKind [len(stepKinds)][]string
 
 // findStandingHolds returns the codes by which a team's rules hold a follower of three healthy members.
-func (c checker) findStandingHolds(ctx context.Context) (codes codesByKind) {
+// undecided has the message for each code that holds only because its rule cannot be decided.
+func (c checker) findStandingHolds(ctx context.Context) (codes codesByKind, undecided map[string]string) {
+	undecided = map[string]string{}
 	// A rule that depends on acm.clear, or a deferral beside a denial, shows only once the other reason is set aside.
 	const rounds = 3
 	w := c.fixtureOf(c.healthyState(), "baseline")
@@ -48,6 +50,9 @@ func (c checker) findStandingHolds(ctx context.Context) (codes codesByKind) {
 			for _, r := range j.Reasons {
 				if isStandingHold(r, j.Verdict, st) && !slices.Contains(codes[kind], r.Code) {
 					codes[kind] = append(codes[kind], r.Code)
+					if r.UnknownFact {
+						undecided[r.Code] = r.Message
+					}
 				}
 			}
 			if len(codes[kind]) == len(w.setAside[kind]) {
@@ -55,7 +60,7 @@ func (c checker) findStandingHolds(ctx context.Context) (codes codesByKind) {
 			}
 		}
 	}
-	return codes
+	return codes, undecided
 }
 
 // isStandingHold reports whether a reason that holds a healthy application is a team's, and will end. A denied scale-in may be meant for good.

@@ -26,8 +26,10 @@ type Report struct {
 	Evaluated int
 	// Approving is in how many states a Ready pod may be restarted. ApprovingLater also counts those that only SetAside holds.
 	Approving, ApprovingLater int
-	// SetAside are the codes by which a team's rules hold even a healthy application. The states were tried without them.
+	// SetAside are the codes by which a team's rules hold even the healthy state. The states were tried without them.
 	SetAside []string
+	// Undecided has the message for each of those codes that holds because a fact is unknown in the states.
+	Undecided map[string]string
 	// Recording names the recording whose raw facts the states had, if any.
 	Recording string
 	// Failure is the first fault of an evaluation, or empty. Nothing is known of a step whose evaluation has failed.
@@ -79,6 +81,8 @@ type checker struct {
 	name     string
 	meanings decision.Meanings
 	setAside codesByKind
+	// undecided becomes Report.Undecided.
+	undecided map[string]string
 	// counted is the result of restartToCount.
 	counted stepKind
 }
@@ -237,7 +241,7 @@ func (c checker) evaluateStep(ctx context.Context, w *fixture, st step) decision
 func (c checker) buildReport(trials []trial, outcomes []*outcome) Report {
 	codes := slices.Concat(c.setAside[:]...)
 	slices.Sort(codes)
-	r := Report{SetAside: slices.Compact(codes), Recording: c.recorded.name}
+	r := Report{SetAside: slices.Compact(codes), Undecided: c.undecided, Recording: c.recorded.name}
 	for i, o := range outcomes {
 		if o == nil {
 			r.Interrupted = true

@@ -21,7 +21,7 @@ const seeRawFacts = "docs/reference/raw-facts.md lists the types"
 func rawSchema(m bundle.Manifest) *rawtypes.Schema {
 	all := &rawtypes.Schema{Type: "object", Properties: map[string]*rawtypes.Schema{}}
 	for name, c := range m.Collectors {
-		all.Properties[name] = cmp.Or(rawtypes.OfCollector(name), &rawtypes.Schema{})
+		all.Properties[name] = m.RawTypes(name)
 		mapped := rawtypes.OfBundle(m.Policy, name)
 		if mapped != nil && reflect.DeepEqual(c.Settings, compile.ShippedSettings(m.Policy).Manifest.Collectors[name].Settings) {
 			all.Properties[name] = mapped

@@ -25,6 +25,11 @@ import (
 // possibleRevision matches a set's name with a hash, and the placeholders r1, r2 and so on of the test helpers.
 var possibleRevision = regexp.MustCompile(`^(r\d+|[a-z0-9.-]+-[a-z0-9]{5,})$`)
 
+// setPodName matches the name of a set's pod. A test that gives raw facts alone lists no pods.
+var setPodName = regexp.MustCompile(`-\d+$`)
+
+var podsRef = regoast.DataRef("facts", "pods")
+
 var revisionFields = []string{"revision_from", "revision_to"}
 
 // enterRule notes which test runs. The gate runs one at a time.
@@ -43,7 +48,8 @@ func (f *Firings) checkGiven(e *topdown.Event, replaced []*ast.With) {
 		target, _ := with.Target.Value.(ast.Ref)
 		why := ""
 		if raw := givenAt(regoast.RawRef, target, e.Plug(with.Value).Value); raw != nil {
-			why = f.whyNeverRaw(bundle.ObjectIn(raw))
+			pods := givenAt(podsRef, target, e.Plug(with.Value).Value)
+			why = f.whyNeverRaw(bundle.ObjectIn(raw), bundle.ObjectIn(pods))
 		}
 		if operation := givenAt(regoast.OperationRef, target, e.Plug(with.Value).Value); operation != nil {
 			why = f.whyNeverOperation(bundle.ObjectIn(operation))
@@ -85,15 +91,15 @@ func (f *Firings) whyNeverOperation(operation map[string]any) string {
 	return ""
 }
 
-// whyNeverRaw returns why the collectors never give these raw facts, or "".
-func (f *Firings) whyNeverRaw(raw map[string]any) string {
+// whyNeverRaw returns why the collectors never give these raw facts beside these pods, or "".
+func (f *Firings) whyNeverRaw(raw, pods map[string]any) string {
 	m := f.bundle.Manifest
 	for _, name := range sortedKeys(raw) {
 		collector, isDeclared := m.Collectors[name]
 		if !isDeclared {
 			return "the policy has no collector " + name
 		}
-		why := rawForm{name, m.RawShape(name), rawtypes.OfCollector(name), f.recorded}.whyNever(nil, raw[name])
+		why := rawForm{name, m.RawShape(name), m.RawTypes(name), f.recorded, pods}.whyNever(nil, raw[name])
 		if name == objects.Name {
 			why = cmp.Or(why, objects.WhyNever(collector.Given(), bundle.ObjectIn(raw, name)))
 		}
@@ -104,12 +110,24 @@ func (f *Firings) whyNeverRaw(raw map[string]any) string {
 	return ""
 }
 
-// rawForm is what is known of a collector's raw facts. Both the names and the types may be nil.
+// rawForm is what is known of a collector's raw facts. The names may be nil.
 type rawForm struct {
 	collector string
 	names     *facts.Shape
 	types     *rawtypes.Schema
 	recorded  recordedTypes
+	// pods are those of the test.
+	pods map[string]any
+}
+
+// lacksPod reports whether a key of the object at these keys stands where the collector puts a pod's name, and is none.
+func (form rawForm) lacksPod(keys []string, key string) bool {
+	shape := form.names.At(keys)
+	if shape == nil || !shape.ByPod {
+		return false
+	}
+	_, isSpelledOut := shape.Keys[key]
+	return !isSpelledOut && form.pods[key] == nil && !setPodName.MatchString(key)
 }
 
 // whyNever returns why the collector never gives the value at these keys, or "". The text begins with the keys.
@@ -125,7 +143,7 @@ func (form rawForm) whyNever(keys []string, value any) string {
 	given := ast.ValueName(term)
 	wanted := cmp.Or(form.types.At(keys), &rawtypes.Schema{}).Type
 	if form.collector == "prometheus" && ast.IsScalar(term) {
-		wanted = "number"
+		wanted = cmp.Or(wanted, "number")
 	}
 	if wanted != "" && wanted != given {
 		return fmt.Sprintf("%s is %s, and never %s", at, compile.TypeWords[wanted], compile.TypeWords[given])
@@ -134,6 +152,9 @@ func (form rawForm) whyNever(keys []string, value any) string {
 		return fmt.Sprintf("%s is %s in the recordings, and never %s", at, compile.TypeWords[seen[0]], compile.TypeWords[given])
 	}
 	for _, key := range sortedKeys(bundle.ObjectIn(value)) {
+		if form.lacksPod(keys, key) {
+			return fmt.Sprintf("%s has the facts by pod, and %q is no pod; add that level to the test, and read [input.operation.pod].%[2]s in the rule", at, key)
+		}
 		if why := form.whyNever(append(slices.Clone(keys), key), bundle.ObjectIn(value)[key]); why != "" {
 			return why
 		}
