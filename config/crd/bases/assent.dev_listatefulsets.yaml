@@ -241,6 +241,14 @@ spec:
                     - Together
                     - Swap
                     type: string
+                  onlyPod:
+                    description: |-
+                      OnlyPod says how a set of one pod leaves a node that is drained or marked. Stop (default) is an outage. Surge first starts a second
+                      pod with new volumes on another node, which takes over. It is for a LiStatefulSet, and for a Cluster of CloudNativePG.
+                    enum:
+                    - Stop
+                    - Surge
+                    type: string
                   retainSeconds:
                     description: |-
                       RetainSeconds is how long a guarded pod's old PVs keep the reclaim policy Retain after a rebuild has released them. The default is
@@ -1140,6 +1148,11 @@ spec:
                 Index'
               rule: '!has(self.swap) || !has(self.swap.volumes) || self.swap.volumes
                 != ''Reattach'' || has(self.identity) && self.identity == ''Index'''
+            - message: 'spec.disruption.onlyPod: Surge would run two processes under
+                one hostname, since spec.identity is Index; write Stop or remove the
+                field'
+              rule: '!has(self.disruption) || !has(self.disruption.onlyPod) || self.disruption.onlyPod
+                != ''Surge'' || !has(self.identity) || self.identity != ''Index'''
             - message: 'spec.policy: is required; write the name of the policy that
                 decides, or default, which looks at pods only'
               rule: has(self.policy)

@@ -574,6 +574,14 @@ spec:
                     - Together
                     - Swap
                     type: string
+                  onlyPod:
+                    description: |-
+                      OnlyPod says how a set of one pod leaves a node that is drained or marked. Stop (default) is an outage. Surge first starts a second
+                      pod with new volumes on another node, which takes over. It is for a LiStatefulSet, and for a Cluster of CloudNativePG.
+                    enum:
+                    - Stop
+                    - Surge
+                    type: string
                   retainSeconds:
                     description: |-
                       RetainSeconds is how long a guarded pod's old PVs keep the reclaim policy Retain after a rebuild has released them. The default is

@@ -85,6 +85,8 @@ const (
 	AnnotationFilling = "assent.dev/filling"
 	// AnnotationCopies on a StatefulPod, its PVCs and its kept PVs: which other volumes have the member's data, as the ACM has proven it. The operator writes it.
 	AnnotationCopies = "assent.dev/copies"
+	// AnnotationSurge on a PVC: its instance has got a second one for a drain. The label of the same name has the set. On a stand-in: why that instance stays. The operator writes it.
+	AnnotationSurge = "assent.dev/surge"
 	// AnnotationRetainedFor on a PV: the id of the rebuild that has set its reclaim policy to Retain.
 	AnnotationRetainedFor = "assent.dev/retained-for"
 	// AnnotationRetainedFrom on a PV: the UID of the PVC that it had then. A PV that gets another PVC is no longer kept by Assent.

@@ -223,6 +223,15 @@ const (
 	ReturnAnyNode  ReturnMode = "AnyNode"
 )
 
+// OnlyPodMode is how a set of one pod leaves a node.
+type OnlyPodMode string
+
+// Modes for an only pod.
+const (
+	OnlyPodStop  OnlyPodMode = "Stop"
+	OnlyPodSurge OnlyPodMode = "Surge"
+)
+
 // Disruption says how temporary node maintenance is handled.
 type Disruption struct {
 	// NodeGroup applies when more pods would wait for one node than may be down. Strict (default) lets none of them go. Together counts
@@ -235,6 +244,11 @@ type Disruption struct {
 	// +optional
 	// +kubebuilder:validation:Enum=Auto;SameNode;AnyNode
 	Return ReturnMode `json:"return,omitempty"`
+	// OnlyPod says how a set of one pod leaves a node that is drained or marked. Stop (default) is an outage. Surge first starts a second
+	// pod with new volumes on another node, which takes over. It is for a LiStatefulSet, and for a Cluster of CloudNativePG.
+	// +optional
+	// +kubebuilder:validation:Enum=Stop;Surge
+	OnlyPod OnlyPodMode `json:"onlyPod,omitempty"`
 	// LostDisk applies to a guarded pod whose local disk goes for good with its node. Wait (default) leaves the pod Pending. Rebuild lets
 	// the operator delete its local PVCs, so that it starts on another node with empty volumes.
 	// +optional

@@ -241,7 +241,7 @@ func (c *Cluster) lossOf(o owner, node *corev1.Node) Loss {
 	switch {
 	case o.isEphemeral():
 		return Ephemeral
-	case o.member != nil && draining.IsSwappedForGood(o.set, o.member):
+	case o.member != nil && (draining.IsSwappedForGood(o.set, o.member) || draining.Surges(o.set)):
 		return c.lossOfSwappablePod(o, node)
 	case o.member != nil:
 		return c.lossOfUnswappedPod(o, node)

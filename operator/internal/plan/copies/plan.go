@@ -11,6 +11,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/copies"
+	"assent.dev/assent/operator/internal/model/draining"
 	"assent.dev/assent/operator/internal/model/nodestate"
 	"assent.dev/assent/operator/internal/model/podstate"
 	"assent.dev/assent/operator/internal/model/spodstate"
@@ -64,7 +65,7 @@ type Plan struct {
 func NeedsRecords(sets []v1alpha1.LiStatefulSet, members []v1alpha1.StatefulPod, mayRebuild bool) bool {
 	givesVolumesUp := func(set v1alpha1.LiStatefulSet) bool {
 		deletesWhenScaled := set.Spec.Retention != nil && set.Spec.Retention.WhenScaled == v1alpha1.RetentionDelete
-		swapsVolumes := set.Spec.Swap != nil && set.Spec.Swap.Volumes != ""
+		swapsVolumes := (set.Spec.Swap != nil && set.Spec.Swap.Volumes != "") || draining.Surges(&set)
 		isRebuilt := mayRebuild && !workload.Of(&set).Creates()
 		return workload.FactsOf(&set).Owned || (len(set.Spec.VolumeClaimTemplates) > 0 && (deletesWhenScaled || swapsVolumes || isRebuilt))
 	}

@@ -206,7 +206,7 @@ func (p *planner) candidateOf(s *v1alpha1.StatefulPod) (candidate, bool) {
 	request.Index = s.Spec.Index
 	request.Node = node
 	request.Emptied = p.isBeingEmptied(s, node)
-	if p.swapsForDrainer(s, &request) {
+	if p.swapsForDrainer(s, &request) || p.swapsOnlyPod(s, &request) {
 		request.Mode = nodestate.Permanent
 	}
 	if request.PodUID == "" {
@@ -225,6 +225,18 @@ func (p *planner) swapsForDrainer(s *v1alpha1.StatefulPod, request *v1alpha1.Mai
 		return false // the pod comes straight back
 	}
 	return p.Drainers.GoesForGood(n, draining.Evictors(s, n.Name)...)
+}
+
+// swapsOnlyPod reports whether a second pod takes over before the set's only pod leaves its node. A pod that is down has nothing to
+// hand over, and just moves or waits. But a swap that has begun outlasts a failed probe.
+func (p *planner) swapsOnlyPod(s *v1alpha1.StatefulPod, request *v1alpha1.MaintenanceWish) bool {
+	if !request.Emptied || !workload.OfPod(s).Creates() || !draining.Surges(p.Set) {
+		return false
+	}
+	isReplacement := func(other v1alpha1.StatefulPod) bool {
+		return other.Spec.Index == s.Spec.Index && other.Spec.Incarnation > s.Spec.Incarnation
+	}
+	return s.Status.Available || slices.ContainsFunc(p.StatefulPods, isReplacement)
 }
 
 // isBeingEmptied reports whether the node is being emptied of pods like the StatefulPod's, which then cannot come back there.

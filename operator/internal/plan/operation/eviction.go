@@ -88,6 +88,9 @@ func (snap *snapshot) pdbObstacle(i *instance, pod *corev1.Pod) v1alpha1.Reason 
 func JudgePDBs(in Input, set string, pod *corev1.Pod) pdb.Verdict {
 	var wanted int32
 	for i := range in.Sets {
+		if in.Sets[i].Name == set && draining.Surges(&in.Sets[i]) && podstate.Ready(pod) {
+			return pdb.Verdict{Outcome: pdb.Allows} // the pod is replaced, and never evicted
+		}
 		wanted += ptr.Deref(in.Sets[i].Spec.Replicas, 1)
 	}
 	return pdb.Judge(pod, pdb.Cluster{

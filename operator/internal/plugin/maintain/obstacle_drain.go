@@ -80,7 +80,8 @@ func (o drainOptions) drainFinds(r *resident) bool {
 
 // drainEvicts reports whether kubectl drain evicts the pod, so that its PDB applies.
 func (s *survey) drainEvicts(r *resident) bool {
-	return s.drain.drainFinds(r) && !belongsToNode(r.Pod) && !s.drain.disableEviction
+	isReplaced := r.member != nil && draining.Surges(r.member.Set)
+	return s.drain.drainFinds(r) && !belongsToNode(r.Pod) && !s.drain.disableEviction && !isReplaced
 }
 
 // refusalsOn returns why kubectl drain would exit before it evicts a pod.

@@ -78,7 +78,7 @@ func newResident(pod *corev1.Pod, member *turn.Member, state *clusterState, inde
 		r.successorNeedsNode = pod.DeletionTimestamp == nil
 		r.rebuilds = state.replaces && rebuild.HasConsent(member.Set, member.StatefulPod) && rebuild.Refusal(member.Set) == ""
 		r.leavesForGood = state.replaces
-		r.getsNewVolumes = r.rebuilds || (state.replaces && draining.IsSwappedForGood(member.Set, member.StatefulPod))
+		r.getsNewVolumes = r.rebuilds || draining.Surges(member.Set) || (state.replaces && draining.IsSwappedForGood(member.Set, member.StatefulPod))
 	}
 	for i := range pod.Spec.Volumes {
 		pvc := storage.PVCOf(pod, &pod.Spec.Volumes[i])

@@ -1,0 +1,51 @@
+package draining
+
+import (
+	"encoding/json"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
+)
+
+// ConsentsToSurge reports whether the set has disruption.onlyPod: Surge. The set may be nil.
+func ConsentsToSurge(set *v1alpha1.LiStatefulSet) bool {
+	return set != nil && set.Spec.Disruption != nil && set.Spec.Disruption.OnlyPod == v1alpha1.OnlyPodSurge
+}
+
+// Surges reports whether the set has one pod, which gets a second one before it leaves a node. The set may be nil.
+func Surges(set *v1alpha1.LiStatefulSet) bool {
+	if !ConsentsToSurge(set) || ptr.Deref(set.Spec.Replicas, 1) != 1 {
+		return false
+	}
+	if workload.Of(set).Creates() {
+		return !RemovesFirst(set)
+	}
+	return ClusterOf(set) != nil
+}
+
+// ClusterOf returns the Cluster of CloudNativePG that owns all pods of a stand-in, or nil. The set may be nil.
+func ClusterOf(set *v1alpha1.LiStatefulSet) *metav1.OwnerReference {
+	if !workload.IsGroup(set) {
+		return nil
+	}
+	owners := set.Spec.Guards.OwnedBy()
+	if len(owners) != 1 || owners[0].Kind != "Cluster" || !strings.HasPrefix(owners[0].APIVersion, "postgresql.cnpg.io/") {
+		return nil
+	}
+	return &owners[0]
+}
+
+// SurgeHold returns why the pod in the reason's Subject is not evicted. The reason is empty if the stand-in has no such hold.
+func SurgeHold(set *v1alpha1.LiStatefulSet) (hold v1alpha1.Reason) {
+	if json.Unmarshal([]byte(set.Annotations[v1alpha1.AnnotationSurge]), &hold) != nil {
+		return v1alpha1.Reason{}
+	}
+	return hold
+}
+
+// EndsBySurge reports whether a policy's reason is only about the outage of an only pod.
+func EndsBySurge(r v1alpha1.Reason) bool { return r.Code == "restart.held" }
