@@ -206,6 +206,11 @@ linters:
           files: ["${base-path}/operator/internal/controller/reclaim/**"]
           allow: [assent.dev/assent/operator/internal/controller/reclaim]
           deny: *other-controllers
+        controller-surge:
+          list-mode: lax
+          files: ["${base-path}/operator/internal/controller/surge/**"]
+          allow: [assent.dev/assent/operator/internal/controller/surge]
+          deny: *other-controllers
         controller-copies:
           list-mode: lax
           files: ["${base-path}/operator/internal/controller/copies/**"]

@@ -30,6 +30,7 @@ import (
 	"assent.dev/assent/operator/internal/controller/podindex"
 	"assent.dev/assent/operator/internal/controller/reclaim"
 	"assent.dev/assent/operator/internal/controller/statefulpod"
+	"assent.dev/assent/operator/internal/controller/surge"
 	"assent.dev/assent/operator/internal/controller/turn"
 	"assent.dev/assent/operator/internal/event"
 	"assent.dev/assent/operator/internal/kube"
@@ -122,7 +123,7 @@ type Link struct {
 }
 
 // New creates the controllers for one leadership term: the four of the chain from left to right, and then maintenance, turn,
-// copies, action, guard and reclaim.
+// copies, action, guard, reclaim and surge.
 func New(o Options) ([]Link, error) {
 	drainers, err := draining.ParseDrainers(o.Drainers)
 	if err != nil {
@@ -174,6 +175,9 @@ func New(o Options) ([]Link, error) {
 	}
 	if len(o.Guard.Kinds) > 0 {
 		links = append(links, Link{"guard", guard.New(deps, o.Guard)}, Link{"reclaim", reclaim.New(deps, o.Namespaces...)})
+	}
+	if len(o.Guard.Kinds) > 0 && o.Preview != nil {
+		links = append(links, Link{"surge", surge.New(deps, acm.Previewer(o.Preview).Objection, o.Namespaces...)})
 	}
 	return links, nil
 }

@@ -25,11 +25,11 @@ func generate(root string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	rebuild, err := readRebuild(root)
+	components, err := readComponents(root)
 	if err != nil {
 		return nil, err
 	}
 	files := roleFiles(r)
-	files["docs/reference/rights.md"] = page(r, rebuild)
+	files["docs/reference/rights.md"] = page(r, components)
 	return files, nil
 }

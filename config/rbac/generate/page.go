@@ -26,8 +26,8 @@ The ACM stores nothing in the API server. Beyond this table, it has only [what i
 
 var placeNames = map[string]string{inServedNamespaces: "listed", inCluster: "cluster", inOwnNamespace: "Assent's own"}
 
-func page(r rights, rebuild feature) string {
-	return fmt.Sprintf(pageText, tables(append(slices.Clone(r.Operator), rebuild)), tables(r.ACM))
+func page(r rights, components []feature) string {
+	return fmt.Sprintf(pageText, tables(slices.Concat(r.Operator, components)), tables(r.ACM))
 }
 
 // tables returns a table of the rights, and a table that explains the features.

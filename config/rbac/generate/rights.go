@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,10 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-const (
-	rightsFile  = "config/rbac/rights.yaml"
-	rebuildFile = "config/components/rebuild/rbac.yaml"
-)
+const rightsFile = "config/rbac/rights.yaml"
 
 // sizes are in ascending order. Each has the features of those before it.
 var sizes = []string{"trial", "guard", "full"}
@@ -93,18 +91,26 @@ func (f feature) validate(allowedSizes []string, places ...string) error {
 	return nil
 }
 
-// readRebuild returns the rights that the component rebuild adds. Its ClusterRole is the first object of its file.
-func readRebuild(root string) (feature, error) {
-	text, err := os.ReadFile(filepath.Join(root, rebuildFile))
+// readComponents returns the rights that components add.
+func readComponents(root string) ([]feature, error) {
+	rebuild, errRebuild := readComponent(root, "rebuild", "Rebuilds", "[Give a member new disks](../nodes/replace-a-disk.md)")
+	surge, errSurge := readComponent(root, "surge", "Second instances", "[Drain a single instance of CloudNativePG](../nodes/single-instances.md)")
+	return []feature{rebuild, surge}, errors.Join(errRebuild, errSurge)
+}
+
+// readComponent reads a component's ClusterRole, which is the first object of its file.
+func readComponent(root, component, name, purpose string) (feature, error) {
+	file := filepath.Join(root, "config", "components", component, "rbac.yaml")
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return feature{}, err
 	}
 	first, _, _ := strings.Cut(string(text), "\n---\n")
 	var role rbacv1.ClusterRole
 	if err := yaml.UnmarshalStrict([]byte(first), &role); err != nil {
-		return feature{}, fmt.Errorf("%s: %w", rebuildFile, err)
+		return feature{}, fmt.Errorf("%s: %w", file, err)
 	}
-	f := feature{Name: "Rebuilds", Size: "full", Purpose: "[Give a member new disks](../nodes/replace-a-disk.md). Only with the component or Helm value `rebuild`."}
+	f := feature{Name: name, Size: "full", Purpose: purpose + ". Only with the component or Helm value `" + component + "`."}
 	for _, r := range role.Rules {
 		f.Rules = append(f.Rules, rule{PolicyRule: r, Where: inCluster})
 	}

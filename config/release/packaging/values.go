@@ -46,6 +46,9 @@ lastNode: false
 # Whether the operator may patch PersistentVolumes, which it needs to give a member new disks (kubectl assent rebuild).
 rebuild: false
 
+# Whether the operator may scale Clusters of CloudNativePG, which it needs to drain a single instance without an outage.
+surge: false
+
 # What drains nodes here, each as the operator's --drainer: gke, or "karpenter,wait=1h".
 drainers: []
 
@@ -123,7 +126,7 @@ func valuesSchema() (string, error) {
 			"runbookURL": fields{"type": "string", "pattern": `^(https?://[^\s#]+)?$`},
 		}),
 		"console":    closedObject(fields{"enabled": flag}),
-		"podSecrets": flag, "lastNode": flag, "hostNetwork": flag, "openEgress": flag, "rebuild": flag,
+		"podSecrets": flag, "lastNode": flag, "hostNetwork": flag, "openEgress": flag, "rebuild": flag, "surge": flag,
 		"suspended": flag, "eviction": evictionSchema, "excludeNamespaces": namespacesSchema,
 		"size": sizeSchema, "namespaces": namespacesSchema,
 		"drainUnseenAfter": stringMatching(`^([0-9]+[hms])*$`),

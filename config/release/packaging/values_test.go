@@ -95,7 +95,7 @@ func TestValues(t *testing.T) {
 		plain := specs(render(t, `{}`))
 		for component, values := range map[string]string{
 			"webhook-port": `webhookPort: 10250`, "host-network": `hostNetwork: true`, "pull-secrets": `imagePullSecrets: [{name: assent-registry}]`,
-			"rebuild": `rebuild: true`, "never-hold": `neverHold: ["system:serviceaccount:platform:emergency-drain"]`,
+			"rebuild": `rebuild: true`, "surge": `surge: true`, "never-hold": `neverHold: ["system:serviceaccount:platform:emergency-drain"]`,
 			"suspended": `suspended: true`, "unanswered-pdb": `eviction: {unanswered: PDB}`,
 			"exclude-namespaces": `excludeNamespaces: [kube-system, kube-node-lease]`, "open-egress": `openEgress: true`,
 		} {

@@ -1,12 +1,14 @@
 package acm
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/acmrequest"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
@@ -37,4 +39,17 @@ func (send Previewer) Replacement(ctx context.Context, set *v1alpha1.LiStatefulS
 		return v1alpha1.Reason{}, nil
 	}
 	return drainPreviewOf(response, nil).AgainstReplacement(), nil
+}
+
+// Objection returns the policy's reason against the drain of an only pod that first gets a second one. The code is empty if there is none.
+// An ACM that cannot answer objects.
+func (send Previewer) Objection(ctx context.Context, set *v1alpha1.LiStatefulSet, pod string) v1alpha1.Reason {
+	preview := drainPreviewOf(send(ctx, set, &acmv1.PreviewRequest{Type: acmv1.OperationTypeOf(string(v1alpha1.Disrupt)), Pods: []string{pod}}))
+	if preview.Unsupported || preview.Failure != "" {
+		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: cmp.Or(preview.Failure, "the set's ACM does not implement Preview")}
+	}
+	if reasons := preview.ForSet(set).Reasons; len(reasons) > 0 {
+		return reasons[0]
+	}
+	return v1alpha1.Reason{}
 }

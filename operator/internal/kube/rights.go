@@ -14,7 +14,7 @@ import (
 
 // Right is a permission that the operator can do without.
 type Right struct {
-	Verb, Group, Resource, Name string
+	Verb, Group, Resource, Subresource, Name string
 	// Without says what the operator gives up without it.
 	Without string
 }
@@ -31,6 +31,8 @@ var (
 		Without: "maintenance marks get no answer, and drained nodes take no turns"}
 	PatchPVs = Right{Verb: "patch", Resource: "persistentvolumes",
 		Without: "no member is rebuilt"}
+	ScaleClusters = Right{Verb: "patch", Group: "postgresql.cnpg.io", Resource: "clusters", Subresource: "scale",
+		Without: "no single instance of CloudNativePG gets a second one for a drain"}
 	GrantSecrets = Right{Verb: "escalate", Group: "rbac.authorization.k8s.io", Resource: "roles", Name: "assent-policy-secrets",
 		Without: "the ACM reads only what teams grant it; kubectl assent guard prints the commands"}
 )
@@ -74,7 +76,7 @@ func (r *Rights) Allow(ctx context.Context, namespace string, right Right) bool 
 		return last.allowed
 	}
 	allowed, err := Review(ctx, r.Client, authorizationv1.ResourceAttributes{
-		Namespace: namespace, Verb: right.Verb, Group: right.Group, Resource: right.Resource, Name: right.Name,
+		Namespace: namespace, Verb: right.Verb, Group: right.Group, Resource: right.Resource, Subresource: right.Subresource, Name: right.Name,
 	})
 	if err != nil {
 		return last.allowed

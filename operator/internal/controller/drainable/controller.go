@@ -210,7 +210,7 @@ func (c *Controller) previewDrains(ctx context.Context, set *v1alpha1.LiStateful
 		case i == 0 || !isLarge: // the planners read the whole application each time
 			obstacle = obstacleOf(in, pods[name])
 		}
-		preview := c.Preview(ctx, c.Condition, set, name)
+		preview := c.Preview(ctx, c.Condition, set, name).ForSet(set)
 		found = found.With(c.Condition.OfPod(name, obstacle, preview))
 		outlook = outlook.With(obstacle, preview)
 		if c.Condition.IsAnsweredBy(found) {

@@ -46,6 +46,3 @@ func SurgeHold(set *v1alpha1.LiStatefulSet) (hold v1alpha1.Reason) {
 	}
 	return hold
 }
-
-// EndsBySurge reports whether a policy's reason is only about the outage of an only pod.
-func EndsBySurge(r v1alpha1.Reason) bool { return r.Code == "restart.held" }

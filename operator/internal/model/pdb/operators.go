@@ -21,6 +21,8 @@ type Operator struct {
 	KeepsEdits bool
 	// OnCordon is nil if it does nothing about a cordon.
 	OnCordon *Switchover
+	// Surges is true if Assent can give a single instance a second one for a drain.
+	Surges bool
 	// Off is the setting that ends the PDB's veto.
 	Off Setting
 }
@@ -65,7 +67,7 @@ const (
 // and cluster-autoscaler for a cordon.
 var cloudNativePG = &Operator{
 	Name: "CloudNativePG", Groups: []string{"postgresql.cnpg.io"}, Kind: "Cluster", Resource: "clusters.postgresql.cnpg.io",
-	ClusterLabel: "cnpg.io/cluster", PDBNames: []string{"%s", "%s-primary"},
+	ClusterLabel: "cnpg.io/cluster", PDBNames: []string{"%s", "%s-primary"}, Surges: true,
 	OnCordon: &Switchover{
 		RoleLabels: []string{"cnpg.io/instanceRole", "role"}, Primary: []string{"primary"},
 		InstanceLabels: []string{"cnpg.io/instanceName"}, AwaitsAllInstances: true,
@@ -179,6 +181,12 @@ func moverOf(pod *corev1.Pod) *Operator {
 
 // MovesOnCordon reports whether a cordon of the pod's node makes its operator switch over, or delete the pod. That needs no PDB.
 func MovesOnCordon(pod *corev1.Pod) bool { return moverOf(pod) != nil }
+
+// CanSurge reports whether Assent can give the primary a second instance for a drain.
+func CanSurge(primary *corev1.Pod) bool {
+	mover := moverOf(primary)
+	return mover != nil && mover.Surges
+}
 
 // isInstance reports whether a pod with the cluster's label is an instance, and not a pooler or a backup.
 func (s *Switchover) isInstance(pod *corev1.Pod) bool {

@@ -11,6 +11,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/drainability"
+	"assent.dev/assent/operator/internal/model/draining"
 	"assent.dev/assent/operator/internal/model/pdb"
 )
 
@@ -27,6 +28,17 @@ type Preview struct {
 	Denied bool
 	// ChangesIn is when the first planned hold ends, or when one begins after an approval; zero if the policy does not say.
 	ChangesIn time.Duration
+}
+
+// ForSet returns the preview without the team's refusal of an outage, if the set's only pod gets a second one and so has none.
+func (p Preview) ForSet(set *v1alpha1.LiStatefulSet) Preview {
+	refusesOutage := func(r v1alpha1.Reason) bool { return r.Code == "restart.held" }
+	if !draining.Surges(set) || !slices.ContainsFunc(p.Reasons, refusesOutage) {
+		return p
+	}
+	p.Reasons = slices.DeleteFunc(slices.Clone(p.Reasons), refusesOutage)
+	p.Denied = p.Denied && len(p.Reasons) > 0
+	return p
 }
 
 // OfPod returns the finding for one pod. obstacle is what the operator itself would put in the way; its code may be empty.

@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/draining"
 	"assent.dev/assent/operator/internal/model/indexrange"
 	"assent.dev/assent/operator/internal/model/workload"
 )
@@ -101,6 +102,10 @@ func toStandIn(in Input, members []member) *v1alpha1.LiStatefulSet {
 	}
 	if lacksStatefulSetWatch(in, g.Hold) {
 		problems = append(problems, NoStatefulSetWatch)
+	}
+	hasOwners := w.group == nil || len(w.owners) > 0
+	if draining.ConsentsToSurge(set) && hasOwners && draining.ClusterOf(set) == nil {
+		problems = append(problems, "disruption.onlyPod: Surge has no effect, since the pods are not those of one Cluster of CloudNativePG")
 	}
 	if in.Set != nil {
 		g.Refused = in.Set.Spec.Guards.Refused

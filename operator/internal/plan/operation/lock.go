@@ -112,6 +112,9 @@ func (snap *snapshot) firstObstacle(i *instance) v1alpha1.Reason {
 	if snap.evictionLapsed(i) {
 		return reasonOf(acmrequest.CodeStateChanged)
 	}
+	if why := snap.surgeObstacle(i); why.Code != "" {
+		return why
+	}
 	why := cmp.Or(snap.onlyCopyObstacle(i, nil), snap.rebuildObstacle(i), snap.vetoObstacle(i), snap.outdatedDeleteObstacle(i), snap.guardedPodObstacle(i))
 	if why.Code != "" {
 		return why

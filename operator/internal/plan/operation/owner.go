@@ -3,6 +3,7 @@ package operation
 import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/draining"
 	"assent.dev/assent/operator/internal/model/podstate"
 	"assent.dev/assent/operator/internal/model/spodstate"
 	"assent.dev/assent/operator/internal/model/workload"
@@ -19,6 +20,29 @@ func (snap *snapshot) vetoObstacle(i *instance) v1alpha1.Reason {
 		return v1alpha1.Reason{}
 	}
 	return *veto
+}
+
+// surgeObstacle keeps a single instance from being evicted while its Cluster gets a second one. CloudNativePG then removes the pod.
+// An evicted pod could stay Pending, which would keep the Cluster from shrinking.
+func (snap *snapshot) surgeObstacle(i *instance) v1alpha1.Reason {
+	cluster := draining.ClusterOf(i.set)
+	if cluster == nil || !snap.usesEviction(i) {
+		return v1alpha1.Reason{}
+	}
+	hold := draining.SurgeHold(i.set)
+	isDown := snap.isDown(i.statefulPod())
+	// The pod restarts in the switchover. A final hold means that no second instance comes, and then a pod that is down may go.
+	if hold.Subject == i.spec.Pod && (!isDown || hold.Kind != v1alpha1.KindFinal) {
+		return hold
+	}
+	if !draining.Surges(i.set) || !snap.nodeIsBeingEmptied(i) || isDown {
+		return v1alpha1.Reason{}
+	}
+	why := v1alpha1.Reason{Code: acmrequest.CodeOwnerBusy, Message: "Cluster " + cluster.Name + " first gets a second instance, which takes over"}
+	if snap.in.IsDryRun {
+		why.Code = acmrequest.CodePodBusy // the drain itself ends this wait
+	}
+	return why
 }
 
 // outdatedDeleteObstacle keeps a refused delete from being carried out later, in another situation. The client chose the pod by what

@@ -85,7 +85,7 @@ func drainPreviewOf(v inspect.Verdict, err error) drainable.Preview {
 
 // cordonHoldOf returns a hold if the pod is not drainable, or nil. So a wait that the cordon or the mark ends is no hold.
 func cordonHoldOf(set *v1alpha1.LiStatefulSet, pod string, obstacle v1alpha1.Reason, preview drainable.Preview) *upgrade.Hold {
-	finding := drainable.IfEnforced.OfPod(pod, obstacle, preview)
+	finding := drainable.IfEnforced.OfPod(pod, obstacle, preview.ForSet(set))
 	if finding.WorthTrying() {
 		return nil
 	}

@@ -22,6 +22,8 @@ type PDBReplacement struct {
 	Command string
 	// Price has whole sentences.
 	Price []string
+	// SurgeCommand lets a single instance get a second one for a drain. It is empty if Assent cannot add one, or does so already.
+	SurgeCommand string
 }
 
 // planPDBReplacement returns nil unless an operator's PDB is closed while all pods are healthy, and a Policy holds the drains of those pods.
@@ -41,19 +43,28 @@ func (g *group) planPDBReplacement(a *Application, own *v1alpha1.Policy) *PDBRep
 	}
 	closed := all[at]
 	effect := "keeps node autoscalers off a node"
-	if closed.Outcome == pdb.NeverOpens {
+	if closed.Outcome == pdb.NeverOpens && !g.surges(own) {
 		effect = "never lets a drain end"
 	}
 	r := &PDBReplacement{
 		Problem: fmt.Sprintf("PodDisruptionBudget %s %s: %s", closed.PDB.Name, effect, closed.Why),
 		Steps:   g.replacementSteps(policy, closed.Owner),
 		Command: g.replacementCommand(a, policy, closed.Owner),
-		Price:   g.replacementPrice(a, closed.Owner),
+		Price:   g.replacementPrice(a, closed.Owner, own),
+	}
+	if closed.Owner.Operator.Surges && g.countPods() == 1 && !g.surges(own) {
+		r.SurgeCommand = g.patchPolicyCommand(policy.Name, `{"spec":{"disruption":{"onlyPod":"Surge"}}}`)
 	}
 	if closed.Owner.PatchArguments() == nil {
 		r.Steps += ". This command takes only the first step"
 	}
 	return r
+}
+
+// surges reports whether the Policy gives the group's only instance a second one for a drain. The Policy may be nil.
+func (g *group) surges(p *v1alpha1.Policy) bool {
+	consents := p != nil && p.Spec.Disruption != nil && p.Spec.Disruption.OnlyPod == v1alpha1.OnlyPodSurge
+	return consents && g.countPods() == 1 && g.isPodGroup() && pdb.CanSurge(g.members[0].pods[0])
 }
 
 // canStandInForPDB reports whether the Policy holds the drains of its targets. With DenyAll, its team wants no autoscaler to evict them.
@@ -112,7 +123,7 @@ func (g *group) replacementCommand(a *Application, policy *v1alpha1.Policy, owne
 	return strings.Join(commands, " && ")
 }
 
-func (g *group) replacementPrice(a *Application, owner pdb.Owner) []string {
+func (g *group) replacementPrice(a *Application, owner pdb.Owner, own *v1alpha1.Policy) []string {
 	operator := owner.Operator
 	price := []string{fmt.Sprintf("Without the guard, %s. So undo the operator's setting before you end the guard, switch to Observe, or suspend Assent", operator.Off.Price)}
 	if operator.Off.OfOperator {
@@ -121,7 +132,7 @@ func (g *group) replacementPrice(a *Application, owner pdb.Owner) []string {
 	if a.Visibility == PodsOnly {
 		price = append(price, "The policy looks at pods only, so it knows no primary and no lag")
 	}
-	if g.countPods() > 1 {
+	if g.countPods() > 1 || g.surges(own) {
 		return price
 	}
 	outage := "The only instance may then move at any time, and is down meanwhile. checks.window in the Policy limits that to your window"

@@ -71,6 +71,17 @@ func TestPDBReplacement(t *testing.T) {
 		require.Contains(t, r.Problem, "never lets a drain end")
 		require.Contains(t, r.Price[1], "checks.window")
 	})
+	t.Run("a single instance is offered a second one", func(t *testing.T) {
+		page, err := os.ReadFile("../../../../docs/nodes/single-instances.md")
+		require.NoError(t, err)
+		r := offer(t, guard, append(cloudNativePG(t, 1), policy("")))
+		require.Contains(t, r.SurgeCommand, "Surge")
+		require.Contains(t, string(page), r.SurgeCommand)
+		require.Empty(t, offer(t, guard, cloudNativePG(t, 2)).SurgeCommand)
+		r = offer(t, guard, append(cloudNativePG(t, 1), policy("disruption: {onlyPod: Surge}")))
+		require.Empty(t, r.SurgeCommand)
+		require.Len(t, r.Price, 1)
+	})
 	t.Run("a team's Policy is patched", func(t *testing.T) {
 		r := offer(t, guard, append(cloudNativePG(t, 2), policy("")))
 		require.Contains(t, r.Command, "patch policies.assent.dev postgres ")

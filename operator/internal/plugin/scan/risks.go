@@ -23,6 +23,8 @@ func (g *group) drainRisks(now guardState, visibility Visibility) (all []risk) {
 	switch {
 	case pods == 0, g.whyUnsupported() != "":
 		return nil
+	case now.inForce && g.surges(now.own):
+		all = append(all, risk{pauses, "a single instance: a second one takes over before it goes"})
 	case pods == 1:
 		all = append(all, risk{pauses, "a single instance: it is down while its pod moves"})
 	case g.system != nil && g.system.plain && !g.operatorFailsOver():
@@ -42,7 +44,7 @@ func (g *group) drainRisks(now guardState, visibility Visibility) (all []risk) {
 	if g.members[0].kind == kindBare {
 		all = append(all, risk{weakens, "no owner: Kubernetes recreates no evicted pod"})
 	}
-	if !g.in.PDBsUnknown {
+	if isReplaced := holdsDrains && g.surges(now.own); !g.in.PDBsUnknown && !isReplaced {
 		all = append(all, g.pdbRisks(pods, holdsDrains)...)
 	}
 	for _, m := range g.members {

@@ -183,6 +183,10 @@ func (p *page) writePDBReplacement(r *scan.PDBReplacement) {
 		return
 	}
 	p.writeLabeled("Its PDB", r.Problem)
+	if r.SurgeCommand != "" {
+		p.writeLabeled("Option", "To drain it without an outage, let Assent add a second instance for that time. That needs room, a volume, and the component surge")
+		p.writeLine(labelSpan(""), span{"  " + r.SurgeCommand, cyan})
+	}
 	p.writeLabeled("Option", r.Steps)
 	p.writeLine(labelSpan(""), span{"  " + r.Command, cyan})
 	for i, sentence := range r.Price {

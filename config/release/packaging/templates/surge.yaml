@@ -1,0 +1,28 @@
+{{- /* As config/components/surge. */}}
+{{- if .Values.surge }}
+{{- if ne (include "assent.size" .) "full" }}{{ fail "surge: deletes PVCs, which only the size full may do; set size=full, or surge=false" }}{{ end }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: assent-surge
+rules:
+  - apiGroups: [postgresql.cnpg.io]
+    resources: [clusters/scale]
+    verbs: [patch]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: assent-surge
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: assent-surge
+subjects:
+  - kind: ServiceAccount
+    name: assent-operator
+    namespace: {{ .Release.Namespace | quote }}
+{{- end }}
