@@ -274,6 +274,7 @@ test-nodes.firewall: node-tools controlplane
 
 # maintain upgrades all nodes under Clusters of CloudNativePG with one to three instances, guarded and not.
 # Then a guarded Cluster and its twin go through a rollout, a switchover, hibernation, drains and a scale-in.
+# Single instances get a second one for a drain, and lose it again after each end.
 test-nodes.cloudnative-pg: node-tools controlplane
 	$(call say,CloudNativePG on real nodes)
 	@.ci/install node-images

@@ -3,6 +3,7 @@
 package realnode
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -32,7 +33,7 @@ metadata: {name: %s, namespace: %s}
 spec:
   instances: %d
   imageName: ` + postgresImage + `
-  storage: {size: 1Gi}
+  storage: {size: 1Gi, storageClass: %s}
   affinity: {podAntiAffinityType: required}
   primaryUpdateMethod: switchover
   smartShutdownTimeout: 1
@@ -42,13 +43,15 @@ spec:
 type postgres struct {
 	*site
 	name, namespace string
-	writer          *load.Writer
+	// storageClass is local by default.
+	storageClass string
+	writer       *load.Writer
 }
 
 func (p *postgres) create(t *testing.T, instances int) {
 	wait.NoError(t, "CloudNativePG's webhook to admit the Cluster", func() error {
 		apply := exec.Command("kubectl", "apply", "--validate=false", "-f", "-")
-		apply.Stdin = strings.NewReader(fmt.Sprintf(cnpgCluster, p.name, p.namespace, instances))
+		apply.Stdin = strings.NewReader(fmt.Sprintf(cnpgCluster, p.name, p.namespace, instances, cmp.Or(p.storageClass, "local")))
 		if out, err := apply.CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, out)
 		}

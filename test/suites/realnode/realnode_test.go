@@ -58,7 +58,7 @@ func TestRealNodes(t *testing.T) {
 	case *upgrades:
 		subtests = []subtest{{"maintain", f.maintainAll}}
 	case *withCNPG:
-		subtests = []subtest{{"upgrade", f.upgradeUnderCNPG}, {"cloudnative_pg", f.compareCNPG}}
+		subtests = []subtest{{"upgrade", f.upgradeUnderCNPG}, {"single", f.drainSingleInstances}, {"cloudnative_pg", f.compareCNPG}}
 	case *withFirewall:
 		f.installBehindFirewall(t)
 		subtests = []subtest{{"metrics", f.scrapeBehindFirewall}, {"firewall", f.guardBehindFirewall}}

@@ -24,11 +24,14 @@ func (a Application) AsOnlyPod() Application {
 	return a
 }
 
-// OnlyPodLives empty the node of an only pod.
+// OnlyPodLives empty the node of an only pod in each way.
 func (r *Run) OnlyPodLives() []Life {
 	return []Life{
 		{"kubectl drain moves an only pod", r.movesOnlyPod(func(ctx context.Context, node string) error {
 			return errors.Join(r.kubectl(ctx, "drain "+node+" --delete-emptydir-data --timeout=180s"), r.kubectl(ctx, "uncordon "+node))
+		}), 1},
+		{"maintain moves an only pod", r.movesOnlyPod(func(ctx context.Context, node string) error {
+			return r.shell(ctx, "kubectl assent maintain -l kubernetes.io/hostname="+node+" --drain-flag=--delete-emptydir-data --exec=/bin/true")
 		}), 1},
 	}
 }
