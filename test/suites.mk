@@ -188,10 +188,10 @@ test-systems.labeled: controlplane
 	$(call say,a labeled rollout and drain: $(APP))
 	@.ci/systems scenarios '$(APP)' -run '^TestLabelAlone$$' $(TESTFLAGS)
 
-# A LiStatefulSet through its system's whole scenario under load. Kafka and NATS also roll a zone at a time, a NATS server is swapped, and etcd is given back.
+# A LiStatefulSet through its system's whole scenario under load. Kafka and NATS also roll a zone at a time, and pods are swapped, added and given back.
 test-systems.scenarios: controlplane
 	$(call say,the whole scenario: $(APP))
-	@.ci/systems scenarios '$(APP)' -run '^Test(WholeLife|Zones|SwapOnNATS|GiveBackAfterSwap)$$' $(TESTFLAGS)
+	@.ci/systems scenarios '$(APP)' -run '^Test(WholeLife|Zones|OwnSets)$$' $(TESTFLAGS)
 
 # One pod, two pods, a hung member, and a new password, port or CA.
 test-systems.untidy: controlplane

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,28 +11,29 @@ import (
 	"assent.dev/assent/test/suites/e2e/scenario"
 )
 
-// TestSwapOnNATS is part of `make test-systems SUITE=scenarios`.
-func TestSwapOnNATS(t *testing.T) {
-	for _, s := range chosen(t, []system{{name: "nats", app: scenario.OwnNATS()}}) {
-		ctx, r := start(t, s.options())
-		require.NoError(t, noted(t, r.RetireNATSServer(ctx)))
-		result, err := r.Finish(ctx)
-		require.NoError(t, err)
-		require.Positive(t, result.Load.Acknowledged)
-		require.Empty(t, result.Load.Lost)
-		t.Logf("%d writes acknowledged, %d lost", result.Load.Acknowledged, len(result.Load.Lost))
-	}
-}
-
-// TestGiveBackAfterSwap is part of `make test-systems SUITE=scenarios`.
-func TestGiveBackAfterSwap(t *testing.T) {
-	for range chosen(t, []system{{name: "etcd"}}) {
-		ctx, r := start(t, scenario.Options{Application: scenario.PlainEtcd(), Nodes: scenario.Nodes()})
-		require.NoError(t, noted(t, r.GiveBackAfterSwap(ctx)))
-		result, err := r.Finish(ctx)
-		require.NoError(t, err)
-		require.Positive(t, result.Load.Acknowledged)
-		require.Empty(t, result.Load.Lost)
-		t.Logf("%d writes acknowledged, %d lost", result.Load.Acknowledged, len(result.Load.Lost))
+// TestOwnSets is part of `make test-systems SUITE=scenarios`. Each case needs a cluster of its own.
+func TestOwnSets(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		system
+		run func(*scenario.Run, context.Context) error
+	}{
+		{"a swap waits for its stream", system{name: "nats", app: scenario.OwnNATS()}, (*scenario.Run).RetireNATSServer},
+		{"give-back after a swap", system{name: "etcd", app: scenario.PlainEtcd(), nodes: scenario.Nodes()}, (*scenario.Run).GiveBackAfterSwap},
+		{"give-back with parameters", system{name: "etcd", app: scenario.Etcd(), nodes: scenario.Nodes()}, (*scenario.Run).GiveBackWithParameters},
+		{"a member stays for its replacement", system{name: "etcd", app: scenario.PlainEtcd(), nodes: scenario.Nodes()}, (*scenario.Run).RetireWithoutAgent},
+		{"one edit grows an ensemble", system{name: "zookeeper", app: scenario.ListedZooKeeper(), nodes: scenario.Nodes()}, (*scenario.Run).GrowInOneEdit},
+	} {
+		for _, s := range chosen(t, []system{c.system}) {
+			t.Run(c.name, func(t *testing.T) {
+				ctx, r := start(t, s.options())
+				require.NoError(t, noted(t, c.run(r, ctx)))
+				result, err := r.Finish(ctx)
+				require.NoError(t, err)
+				require.Positive(t, result.Load.Acknowledged)
+				require.Empty(t, result.Load.Lost)
+				t.Logf("%d writes acknowledged, %d lost", result.Load.Acknowledged, len(result.Load.Lost))
+			})
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 )
 
 // GiveBackAfterSwap takes PlainEtcd over, loses a follower's node, and gives the set back. The swapped member must keep its volume.
+// That member has been drained, the set is paused, and a team's rule holds the restart at first.
 func (r *Run) GiveBackAfterSwap(ctx context.Context) error {
 	if err := r.runPlugin(ctx, "take-over", r.app.Name, "--policy", "etcd"); err != nil {
 		return err
@@ -25,12 +26,17 @@ func (r *Run) GiveBackAfterSwap(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	swapped := lost + "-i1"
 	before, err := r.members(ctx)
 	if err != nil {
 		return err
 	}
+	node := before[swapped].node
+	if err := errors.Join(r.kubectl(ctx, "drain "+node+" --timeout=3m"), r.kubectl(ctx, "uncordon "+node), r.returned(ctx, before, swapped)); err != nil {
+		return err
+	}
 	r.rec.Chapter()
-	if err := errors.Join(r.writesOn(ctx), r.runPlugin(ctx, "give-back", r.app.Name)); err != nil {
+	if err := errors.Join(r.writesOn(ctx), r.runPlugin(ctx, "pause", r.app.Name), r.giveBackPastRule(ctx)); err != nil {
 		return err
 	}
 	if err := errors.Join(r.settles(ctx, "get statefulset,pods,pvc"), r.wholeWith(ctx, 3), r.writesOn(ctx)); err != nil {
@@ -40,11 +46,40 @@ func (r *Run) GiveBackAfterSwap(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	swapped := lost + "-i1"
 	if after[lost].volume != before[swapped].volume {
 		return fmt.Errorf("%s had the volume %s, and %s has %s", swapped, before[swapped].volume, lost, after[lost].volume)
 	}
 	return r.checkStops(1, swapped)
+}
+
+// giveBackPastRule runs give-back while a team's rule holds every restart, and then lifts that rule.
+func (r *Run) giveBackPastRule(ctx context.Context) error {
+	if err := r.applyPolicy(ctx, fmt.Sprintf("rego: %q", backupRule)); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	given := make(chan error, 1)
+	go func() { given <- r.runPlugin(ctx, "give-back", r.app.Name) }()
+	err := errors.Join(r.showsReason(ctx, "team.backup"), r.writesOn(ctx), r.checkStops(0, ""))
+	if err == nil {
+		err = r.applyPolicy(ctx, "checks: {}")
+	}
+	if err != nil {
+		cancel()
+	}
+	return errors.Join(err, <-given)
+}
+
+// GiveBackWithParameters gives Etcd back, whose template reads approval parameters. Its members must restart without them.
+func (r *Run) GiveBackWithParameters(ctx context.Context) error {
+	if err := errors.Join(r.writesOn(ctx), r.runPlugin(ctx, "give-back", r.app.Name), r.checkStops(0, "")); err != nil {
+		return err
+	}
+	if err := r.settles(ctx, "set env statefulset etcd ROUND=1", "rollout status statefulset etcd --timeout=3m"); err != nil {
+		return err
+	}
+	return errors.Join(r.checkStops(3, ""), r.wholeWith(ctx, 3), r.writesOn(ctx))
 }
 
 func (r *Run) runPlugin(ctx context.Context, args ...string) error {
