@@ -281,3 +281,13 @@ test_a_stream_in_memory_needs_a_current_replica_that_stays if {
 test_a_server_that_uses_memory_has_to_list_those_streams if {
 	testing.expect(step(collected.steady, "deployment", "nats-1", {"raw": {"http": {"nats-1": {"in_memory": true}}}}), "defer", {"guard.data_unknown"})
 }
+
+warnings(type) := {r.code | some r in said} if {
+	w := testing.world(object.union(collected.steady, {"operation": {"type": type, "pod": "nats-2"}}))
+	said := policy.warn with input as w.input with data.facts as w.facts
+}
+
+test_a_scale_in_says_that_it_leaves_a_peer_behind if {
+	"nats.stays_peer" in warnings("scale-in")
+	not "nats.stays_peer" in warnings("deployment")
+}

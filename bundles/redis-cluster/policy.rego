@@ -177,8 +177,11 @@ sheds_emptied_masters if {
 	input.options.own.copies == 0
 	input.totals.unexpected.count == 0
 	sum([set.replicas | some set in input.application.sets]) <= count(data.facts.shards)
-	some shard in data.facts.shards
-	count(shard.replicas) == 1
+	not every_master_has_a_replica
+}
+
+every_master_has_a_replica if {
+	every shard in data.facts.shards { count(shard.replicas) > 1 }
 }
 
 # The setting that lets the only copy restart. It is offered only if the node comes back with its data.

@@ -121,3 +121,13 @@ test_the_majority_counts_from_the_first_entry_of_the_log if {
 	first := {"raw": {"http": {pod: {"committed": 1, "applied": 1} | some pod in ["vault-0", "vault-1"]}}}
 	testing.expect(step(two, "deployment", "vault-1", first), "defer", {"quorum.majority"})
 }
+
+warnings(type) := {r.code | some r in said} if {
+	w := testing.world(object.union(collected.steady, {"operation": {"type": type, "pod": "vault-2"}}))
+	said := policy.warn with input as w.input with data.facts as w.facts
+}
+
+test_a_scale_in_says_that_it_leaves_a_peer_behind if {
+	"vault.stays_peer" in warnings("scale-in")
+	not "vault.stays_peer" in warnings("deployment")
+}
