@@ -79,19 +79,22 @@ func (w *Writer) run(ctx context.Context) {
 	defer close(w.done)
 	tick := time.NewTicker(w.pause)
 	defer tick.Stop()
+	timedOut := false
 	for n := 0; ; n++ {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		if n%followEvery == 0 {
+		// The address of a pod that is gone is silent. Waiting for it again and again would count as the system's pause.
+		if n%followEvery == 0 || timedOut {
 			if now := w.members(); len(now) > 0 {
 				w.store.Follow(now)
 			}
 		}
 		put, cancel := context.WithTimeout(ctx, 3*time.Second)
 		err := w.store.Put(put, keyOf(n), fmt.Sprint(n))
+		timedOut = put.Err() != nil
 		cancel()
 		w.note(n, err)
 	}
@@ -125,6 +128,17 @@ func (w *Writer) KeyOf(at time.Time) string {
 		return keyOf(w.acked[after-1])
 	}
 	return prefix
+}
+
+// LongestGapSince returns the longest gap between two acknowledgements that has ended after that time.
+func (w *Writer) LongestGapSince(at time.Time) (longest time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	after, _ := slices.BinarySearchFunc(w.ackedAt, at, time.Time.Compare)
+	for i := max(after, 1); i < len(w.ackedAt); i++ {
+		longest = max(longest, w.ackedAt[i].Sub(w.ackedAt[i-1]))
+	}
+	return longest
 }
 
 // Acknowledged tells how many writes were acknowledged so far.

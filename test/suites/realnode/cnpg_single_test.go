@@ -111,10 +111,12 @@ func (w *singles) addVolumes(t *testing.T) {
 	create(t, manifests)
 }
 
-// moveAll empties a node with all primaries. The pauses are the longest since the load began.
+// moveAll empties a node with all primaries.
 func (w *singles) moveAll(t *testing.T, name, node string, empty func()) {
+	former := map[*postgres]corev1.Pod{}
 	for _, p := range w.all() {
-		require.Equal(t, node, p.withRole(t, "primary").Spec.NodeName, p.name)
+		former[p] = p.withRole(t, "primary")
+		require.Equal(t, node, former[p].Spec.NodeName, p.name)
 	}
 	begun := time.Now()
 	empty()
@@ -126,10 +128,15 @@ func (w *singles) moveAll(t *testing.T, name, node string, empty func()) {
 	pauses := map[*postgres]time.Duration{}
 	for _, p := range w.all() {
 		report := p.checkWrites(t)
-		t.Logf("%s, %s: %d writes acknowledged, %d lost, longest pause %.1f s", name, p.name, report.Acknowledged, len(report.Lost), report.LongestGap.Seconds())
+		pauses[p] = p.writer.LongestGapSince(begun)
+		t.Logf("%s, %s: %d writes acknowledged, %d lost, longest pause %.1f s", name, p.name, report.Acknowledged, len(report.Lost), pauses[p].Seconds())
 		require.Empty(t, report.Lost, p.name)
-		require.NotEqual(t, node, p.withRole(t, "primary").Spec.NodeName, p.name)
-		pauses[p] = report.LongestGap
+		primary := p.withRole(t, "primary")
+		require.NotEqual(t, former[p].UID, primary.UID, p.name)
+		// The twin's pod may be recreated only after the node is reopened, and then return to it.
+		if p != w.twin {
+			require.NotEqual(t, node, primary.Spec.NodeName, p.name)
+		}
 	}
 	// All three are switchovers of the same operator, whose length varies.
 	require.Less(t, max(pauses[w.local], pauses[w.network]), 2*pauses[w.pair])
