@@ -22,6 +22,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/draining"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/surge"
 )
 
@@ -139,7 +140,7 @@ func (c *Controller) scale(ctx context.Context, cluster *plan.Cluster, instances
 // Requests returns a stand-in that has the option or a hold. Its status changes when a drain begins.
 func (c *Controller) Requests(o client.Object) []reconcile.Request {
 	set, isSet := o.(*v1alpha1.LiStatefulSet)
-	if !isSet || !set.StandsIn() {
+	if !isSet || workload.Of(set).Creates() {
 		return nil
 	}
 	if !draining.ConsentsToSurge(set) && !metav1.HasAnnotation(set.ObjectMeta, v1alpha1.AnnotationSurge) {

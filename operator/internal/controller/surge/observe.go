@@ -19,6 +19,7 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/draining"
+	"assent.dev/assent/operator/internal/model/workload"
 	plan "assent.dev/assent/operator/internal/plan/surge"
 )
 
@@ -81,7 +82,7 @@ func (c *Controller) readSet(ctx context.Context, from client.Reader, key types.
 	in := plan.Input{Name: key.Name, Now: c.deps.Clock.Now()}
 	reads := &kube.Reads{From: from, Namespace: key.Namespace}
 	set := &v1alpha1.LiStatefulSet{}
-	if reads.Get(ctx, key.Name, set) && set.StandsIn() && set.DeletionTimestamp == nil {
+	if reads.Get(ctx, key.Name, set) && !workload.Of(set).Creates() && set.DeletionTimestamp == nil {
 		in.Set = set
 		ofSet := client.MatchingLabels{v1alpha1.LabelSet: key.Name}
 		in.Indexes = kube.List(ctx, reads, &v1alpha1.PodIndexList{}, ofSet).Items

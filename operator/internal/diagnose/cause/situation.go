@@ -80,6 +80,9 @@ func (s situation) causeOfReason(r v1alpha1.Reason) Cause {
 		c.advice = adviceNoWayBack
 	case r.Code == acmrequest.CodeOnlyCopy:
 		c.advice.needsPerson = r.Kind == v1alpha1.KindFinal
+	case r.Code == acmrequest.CodeOwnerBusy && r.Kind == v1alpha1.KindFinal: // no second instance comes
+		c.advice.needsPerson = true
+		c.advice.endsWhen = "you have done what the message says"
 	case r.Code == acmrequest.CodeNodeTurn && (r.Ends == v1alpha1.EndsWithRepair || r.Ends == v1alpha1.EndsWithDecision):
 		c.advice = c.advice.forHeldNode(r)
 	case r.Ends == v1alpha1.EndsByItself:

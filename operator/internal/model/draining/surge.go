@@ -29,10 +29,7 @@ func Surges(set *v1alpha1.LiStatefulSet) bool {
 
 // ClusterOf returns the Cluster of CloudNativePG that owns all pods of a stand-in, or nil. The set may be nil.
 func ClusterOf(set *v1alpha1.LiStatefulSet) *metav1.OwnerReference {
-	if !workload.IsGroup(set) {
-		return nil
-	}
-	owners := set.Spec.Guards.OwnedBy()
+	owners := workload.OwnersOfGroup(set)
 	if len(owners) != 1 || owners[0].Kind != "Cluster" || !strings.HasPrefix(owners[0].APIVersion, "postgresql.cnpg.io/") {
 		return nil
 	}

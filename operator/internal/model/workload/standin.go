@@ -4,6 +4,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/utils/ptr"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/indexrange"
@@ -24,6 +26,14 @@ const (
 // IsGroup reports whether the set stands in for pods that a Policy selects. A nil set does not.
 func IsGroup(set *v1alpha1.LiStatefulSet) bool {
 	return set.StandsIn() && set.Spec.Guards.Kind == PolicyKind.Kind
+}
+
+// OwnersOfGroup returns the owners of the pods that a Policy selects. It returns nil for any other set, and for a nil set.
+func OwnersOfGroup(set *v1alpha1.LiStatefulSet) []metav1.OwnerReference {
+	if !IsGroup(set) {
+		return nil
+	}
+	return set.Spec.Guards.OwnedBy()
 }
 
 // PodCreator returns a description of the owner that creates a stand-in's pods, for messages.
