@@ -87,7 +87,8 @@ func policyDefers(u *onCall) {
 	// Going back would restart db-2 during the backup.
 	answer = u.asksWhy("db-1", waits, "ledger.backup", "Way out +wait", "skip the rule", "risk: requests or a job are interrupted")
 	require.NotContains(u, answer, "undo")
-	require.NotContains(u, u.asksWhy("db-1"+u.editor(), waits, "ledger.backup", "Ask +someone who may override"), "Way out")
+	answer = u.asksWhy("db-1"+u.editor(), waits, "ledger.backup", "Way out +wait", "consent to this one step of db-1", "Ask +someone who may override")
+	require.NotContains(u, answer, "assent override")
 	u.reports.Store(u.ns, "{}")
 	u.rolloutCompletes()
 }
