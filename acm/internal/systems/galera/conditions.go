@@ -87,14 +87,14 @@ func componentOf(answers map[string]ask.Answer[member]) (c component) {
 
 // longestHistory returns the state UUID of the serving member that has committed most, or "". Of equal ones, the first pod counts.
 func longestHistory(answers map[string]ask.Answer[member]) (uuid string) {
-	most := -1.0
+	maxCommitted := -1.0
 	for _, pod := range slices.Sorted(maps.Keys(answers)) {
 		m := answers[pod].Value
 		if m == nil || !isServing(m.status) {
 			continue
 		}
-		if committed := ask.Number(m.status["wsrep_last_committed"]); committed != nil && *committed > most {
-			most = *committed
+		if committed := ask.Number(m.status["wsrep_last_committed"]); committed != nil && *committed > maxCommitted {
+			maxCommitted = *committed
 			uuid = m.status["wsrep_cluster_state_uuid"]
 		}
 	}

@@ -56,7 +56,8 @@ func (c *Controller) readInput(ctx context.Context, key types.NamespacedName) (p
 	if !mayHaveRecord && !isDrained && !hasHold {
 		return in, nil
 	}
-	if in, err = c.readSet(ctx, c.deps.Live, key); err != nil {
+	in, err = c.readSet(ctx, c.deps.Live, key)
+	if err != nil {
 		return in, err
 	}
 	reads := &kube.Reads{From: c.deps.Live, Namespace: key.Namespace}

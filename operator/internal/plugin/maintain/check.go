@@ -117,19 +117,19 @@ func (c *checker) checkSuccessors(ctx context.Context, pods []*resident) (findin
 	return append(findings, c.checkBindings(ctx, groups)...)
 }
 
-// nodeSearch is a question about the eligible nodes that several pods share.
+// nodeSearch is a request about the eligible nodes that several pods share.
 type nodeSearch struct {
-	question string
+	request  string
 	eligible **corev1.Node
 }
 
-// findEligible returns a node that the pod's successor may get, and for which matches is true, or nil. It caches the result by the question.
-func (c *checker) findEligible(r *resident, question string, matches func(*corev1.Node) bool) *corev1.Node {
+// findEligible returns a node that the pod's successor may get, and for which matches is true, or nil. It caches the result by the request.
+func (c *checker) findEligible(r *resident, request string, matches func(*corev1.Node) bool) *corev1.Node {
 	c.computeConstraints(r)
 	if len(r.eligible) == 0 {
 		return nil
 	}
-	key := nodeSearch{question, &r.eligible[0]}
+	key := nodeSearch{request, &r.eligible[0]}
 	if _, isKnown := c.found[key]; !isKnown {
 		c.found[key] = nil
 		if at := slices.IndexFunc(r.eligible, matches); at >= 0 {
