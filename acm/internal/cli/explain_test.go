@@ -70,7 +70,7 @@ checks and rules that did not object:
 		"a rule of the library": {"type: scale-in\npod: app-0\n", `defer app-0 scale-in/remove
 
 operations.not_covered: this policy does not cover scale-in; checks.operations.types lists what it covers
-  by policies/checks/operations.rego:22 Types without a policy wait
+  by policies/checks/operations.rego:39 Types without a policy wait
   input.operation.type = "scale-in"
   input.options.operations.types = ["deployment"]
 `},
