@@ -23,7 +23,7 @@ func (c Cluster) judgePrimary(primary *corev1.Pod, operator *Operator, held Verd
 		if held.Other != nil {
 			fix = held.Fix + " Also add an instance."
 		} else if operator.Surges {
-			fix = "Add an instance, or let a Policy with disruption.onlyPod: Surge add one for each drain. " + held.fixOr("Relax the PDB.")
+			fix = "Add an instance, or let Assent add one for each drain, with disruption.onlyPod: Surge. " + held.fixOr("Relax the PDB.")
 		}
 		return held.with(NeverOpens, "it keeps the primary, and there is no replica to switch over to", fix)
 	}

@@ -103,7 +103,7 @@ var eck = &Operator{
 
 // PodDisruptionBudgetUtils in cluster-operator. Only STRIMZI_POD_DISRUPTION_BUDGET_GENERATION, for all clusters, leaves no PDB.
 var strimzi = &Operator{
-	Name: "Strimzi", Groups: []string{"kafka.strimzi.io"}, Kind: "Kafka", Resource: "kafkas.kafka.strimzi.io",
+	Name: "Strimzi", Groups: []string{"kafka.strimzi.io", "core.strimzi.io"}, Kind: "Kafka", Resource: "kafkas.kafka.strimzi.io",
 	ClusterLabel: "strimzi.io/cluster", PDBNames: []string{"%s-kafka"},
 	Off: Setting{
 		Words: "spec.kafka.template.podDisruptionBudget.maxUnavailable: 1",
