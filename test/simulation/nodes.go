@@ -167,7 +167,7 @@ func (n *nodes) run(ctx context.Context, seen *corev1.Pod, ready bool) {
 	n.must(n.client.Status().Update(ctx, pod))
 }
 
-// startOf returns when the pod's process has started. One that is not ready starts anew.
+// startOf returns when the pod's process has started. One that is not ready starts again.
 func (n *nodes) startOf(pod *corev1.Pod) metav1.Time {
 	switch {
 	case !n.reportsStarts:

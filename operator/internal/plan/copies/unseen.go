@@ -76,7 +76,7 @@ func leadMayHaveMoved(members map[string]*member, statements map[string]copies.S
 	return hasLeaders && !isConfirmed
 }
 
-// hasLedThroughout reports whether the member still leads, and has neither restarted nor taken over anew since its record was written.
+// hasLedThroughout reports whether the member still leads, and has neither restarted nor taken over again since its record was written.
 func (m *member) hasLedThroughout(s copies.Statement) bool {
 	return s.Ahead && m.record.Term == termOf(s) && m.record.Run == copies.RunOf(m.pod)
 }

@@ -13,7 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/model/drainability"
 )
 
-// Outlook is what an autoscaler should know before it picks a node. It reads only the PDB.
+// Outlook is what the PDB has to tell an autoscaler before that picks a node.
 type Outlook struct {
 	// WaitsFor is the code of a hold that a drain would not end: a planned one, or one that needs a decision.
 	WaitsFor string
