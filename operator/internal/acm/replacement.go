@@ -48,8 +48,8 @@ func (send Previewer) Objection(ctx context.Context, set *v1alpha1.LiStatefulSet
 	if preview.Unsupported || preview.Failure != "" {
 		return v1alpha1.Reason{Code: acmrequest.CodeNotAsked, Message: cmp.Or(preview.Failure, "the set's ACM does not implement Preview")}
 	}
-	if reasons := preview.ForSet(set).Reasons; len(reasons) > 0 {
-		return reasons[0]
+	if len(preview.Reasons) > 0 {
+		return preview.Reasons[0]
 	}
 	return v1alpha1.Reason{}
 }

@@ -145,18 +145,7 @@ func (b *Bundle) rawShapeAt(ref ast.Ref) *facts.Shape {
 		return nil
 	}
 	keys := regoast.PathOf(ref)[len(regoast.RawRef):]
-	shape := b.Manifest.RawShape(keys[0])
-	for _, key := range keys[1:] {
-		if shape == nil {
-			return nil
-		}
-		below, isNamed := shape.Keys[key]
-		if !isNamed {
-			below = shape.Rows
-		}
-		shape = below
-	}
-	return shape
+	return b.Manifest.RawShape(keys[0]).At(keys[1:])
 }
 
 // mentionedRawFields returns the raw facts that the collectors' settings name, and whose last name also occurs in the team's rules.

@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/model/drainability"
 	"assent.dev/assent/operator/internal/model/draining"
 	"assent.dev/assent/operator/internal/model/pdb"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // Preview is the ACM's answer about the drain of one pod.
@@ -31,9 +32,11 @@ type Preview struct {
 }
 
 // ForSet returns the preview without the team's refusal of an outage, if the set's only pod gets a second one and so has none.
+// A denial hides the deferrals. So this is only for a swap, whose stages the policy judges itself.
 func (p Preview) ForSet(set *v1alpha1.LiStatefulSet) Preview {
 	refusesOutage := func(r v1alpha1.Reason) bool { return r.Code == "restart.held" }
-	if !draining.Surges(set) || !slices.ContainsFunc(p.Reasons, refusesOutage) {
+	isSwapped := draining.Surges(set) && workload.Of(set).Creates()
+	if !isSwapped || !slices.ContainsFunc(p.Reasons, refusesOutage) {
 		return p
 	}
 	p.Reasons = slices.DeleteFunc(slices.Clone(p.Reasons), refusesOutage)
