@@ -44,7 +44,8 @@ DOWNLOAD_URL ?=
 # SUITE selects one kind of a target's tests, from the files that are included below. The environment does not set it.
 SUITE      :=
 
-POLICY_TREES := policies $(sort $(dir $(wildcard bundles/*/.manifest)))
+BUNDLES      := $(sort $(dir $(wildcard bundles/*/.manifest)))
+POLICY_TREES := policies $(BUNDLES)
 
 say = @printf '\n== %s\n' '$(1)'
 
@@ -231,8 +232,10 @@ generate-shipped:
 	$(call say,listing and testing the shipped bundles)
 	@go run ./config/acm/listbundles
 	@mkdir -p $(SCRATCH)
-	@go run ./acm check bundles | tee $(SCRATCH)/shipped.txt
-	@awk '$$2 == "ok," {print $$NF, $$3}' $(SCRATCH)/shipped.txt > acm/internal/cli/shipped.txt
+	@go build -ldflags=-w -o $(SCRATCH)/reference/ ./acm
+	@printf '%s\n' $(BUNDLES) | xargs -n 5 -P $$(nproc) $(SCRATCH)/reference/acm check | tee $(SCRATCH)/shipped.txt
+	@! grep -q warning $(SCRATCH)/shipped.txt || { echo 'a shipped bundle is an example for teams, so it may have no warning' >&2; exit 1; }
+	@awk '$$2 == "ok," {print $$NF, $$3}' $(SCRATCH)/shipped.txt | LC_ALL=C sort > acm/internal/cli/shipped.txt
 
 .PHONY: lint
 lint: policy-check lint-workflows ## Lint the Rego, the Go code of all tiers (imports, clocks, errors, words in names), and the GitHub workflow
@@ -256,7 +259,7 @@ policy-check:
 	@$(OPA) check --strict --schema policies/schema --capabilities policies/capabilities/v1.json $(POLICY_TREES)
 	@$(OPA) fmt --diff --fail $(POLICY_TREES)
 	@mkdir -p $(SCRATCH)
-	@for bundle in $(filter-out policies,$(POLICY_TREES)); do $(OPA) build -b $$bundle --ignore '*_test.rego' -o $(SCRATCH)/bundle.tar.gz; done
+	@for bundle in $(BUNDLES); do $(OPA) build -b $$bundle --ignore '*_test.rego' -o $(SCRATCH)/bundle.tar.gz; done
 
 .PHONY: vulnerabilities
 vulnerabilities: ## Fail if a binary can reach code with a known vulnerability (asks Go's vulnerability database)

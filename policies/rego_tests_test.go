@@ -37,9 +37,10 @@ func runTests(t *testing.T, modules map[string]*ast.Module, data map[string]any,
 	return ran
 }
 
-func TestEveryTestPassesWithFailedBuiltinsRaised(t *testing.T) {
+// `make generate` does the same for each bundle's tests.
+func TestTheLibrarysTestsPassWithFailedBuiltinsRaised(t *testing.T) {
 	modules := library(t)
-	require.Greater(t, runTests(t, modules, withBundles(t, modules), ""), 200)
+	require.Greater(t, runTests(t, modules, withBundles(t, modules), `^data\.acm`), 200)
 }
 
 // The ACM runs a bundle's tests with the data that its user wrote, and refuses it when one fails.

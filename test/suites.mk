@@ -25,13 +25,13 @@ test-systems.%: export GOGC ?= 400
 test-nodes.%: export GOGC ?= 400
 
 # go test begins packages in this order, and a slow one that began last would run alone. Many mostly wait: hence one more than cores.
-SLOWEST      := ./test/suites/install ./test/simulation ./operator/chain ./test/suites/e2e ./config/release/packaging ./acm/internal/cli ./operator
+SLOWEST      := ./test/simulation ./config/release/packaging ./test/suites/e2e ./operator/chain ./acm/internal/cli ./test/suites/forecast ./operator
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 list_packages = $(patsubst assent.dev/assent/%,./%,$(shell go list -find -e -tags integration $(1)))
 # These packages test the product. The others test our own test tools.
 PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/...)) \
-	./bundles ./policies ./test/suites/forecast ./test/suites/limits ./test/checks/manual ./test/suites/release ./test/harness/released ./test/checks/tiers ./test/demo/story
+	./bundles ./policies ./test/suites/install ./test/suites/limits ./test/checks/manual ./test/suites/release ./test/harness/released ./test/checks/tiers ./test/demo/story
 TOOL_PACKAGES = $(filter-out $(PRODUCT_PACKAGES) ./test/suites/realnode,$(call list_packages,./...))
 
 # Runs a command beside one API server, which tests in namespaces of their own share: see controlplane.Shared.
@@ -54,13 +54,13 @@ test.default: $(if $(PACKAGES),,test.rego) modules
 	@$(if $(PACKAGES),,$(OFFLINE) go test -C config/release/images -vet=off -count=1 -timeout 2m ./...)
 	@$(GOTEST) $(or $(PACKAGES),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 20m $(TESTFLAGS)
 
-# The Rego tests of the library and of every bundle: first by the commands of bundles/README.md, and then with coverage.
+# The commands of bundles/README.md. The one that tests the library and every bundle also measures the coverage.
 test.rego:
 	$(call say,Rego tests)
-	@opa() { echo "opa $$*"; $(OPA) "$$@"; }; commands=$$(grep '^opa test ' bundles/README.md); eval "$$commands"
+	@opa() { echo "opa $$*"; $(OPA) "$$@"; }; commands=$$(grep '^opa test policies bundles/' bundles/README.md); eval "$$commands"
 	@mkdir -p $(SCRATCH)
-	@$(OPA) test $(POLICY_TREES) --timeout 1m --fail-on-empty --coverage --coverage-runs= --threshold $(POLICY_COVERAGE) > $(SCRATCH)/policy-coverage.json || \
-		{ $(OPA) test $(POLICY_TREES) --timeout 1m; echo 'policy coverage is below $(POLICY_COVERAGE) %: see $(SCRATCH)/policy-coverage.json'; exit 1; }
+	@$(OPA) test policies bundles --timeout 1m --fail-on-empty --coverage --coverage-runs= --threshold $(POLICY_COVERAGE) > $(SCRATCH)/policy-coverage.json || \
+		{ $(OPA) test policies bundles --timeout 1m; echo 'policy coverage is below $(POLICY_COVERAGE) %: see $(SCRATCH)/policy-coverage.json'; exit 1; }
 	@$(OPA) eval --format raw --input $(SCRATCH)/policy-coverage.json 'sprintf("policy coverage: %.1f %% of the lines", [input.coverage])'
 
 # The property tests and the simulator on new seeds. A failure prints its seed.
@@ -95,13 +95,36 @@ test.soak: integration-tools modules
 
 # The suites of make test-integration.
 
-# These keep all cores busy for minutes, so they run before the tests that wait for an API server.
-BUSY := ./bundles ./acm/internal/policies/exhaustive
+# These packages need no server, so Go may keep their results.
+COMPUTING := ./acm/internal/policies/exhaustive ./test/simulation ./policies ./operator/internal/diagnose/cause
+# This one fills two cores alone. Beside others, its clusters' timers and polls run for longer, and take the CPU from all.
+CLUSTERS  := ./test/suites/install
+
+# These tests check what Assent prints, charts and renders, and that the manual's commands run. None decides whether a pod may go.
+OF_THE_MANUAL := TestEveryCommandOfTheGuidesWorksInOrder TestKubectlAssent$$/^stuck TestTrial TestScanBeforeAssentIsInstalled \
+	TestViewsAgreeWithTheAPIServer TestEachAlertFiresForItsCauseAndEachPanelShowsSomething \
+	TestOneTraceFollowsAPodFromTheEditToReadyThroughRestartsOfBothPrograms TestValues TestConventionalValues TestLiStatefulSetPages TestOwnACMPage \
+	TestOneCommandInstallsFromAGitAddressAndFromOneFile TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages
+MANUAL_PATTERN  := '$(subst $() ,|,$(OF_THE_MANUAL:%=^%$$))'
+MANUAL_PACKAGES := $(CLUSTERS) ./bundles ./test/suites/e2e ./config/release/packaging
+
+# Without this, each wakeup preempts a running process (SCHED_BATCH in sched(7)), and clusters spend a fifth of the CPU in the kernel.
+IN_BATCHES := chrt --batch 0
 
 test-integration.default: integration-tools controlplane
 	$(call say,integration tests)
-	@$(if $(PACKAGES),,$(GOTEST) -tier integration $(BUSY) -- -timeout 30m $(TESTFLAGS))
-	@$(GOTEST_SHARING) -tier integration $(or $(PACKAGES),$(filter-out $(BUSY),$(PRODUCT_PACKAGES))) -- $(SIDE_BY_SIDE) -timeout 75m $(TESTFLAGS)
+ifdef PACKAGES
+	@$(GOTEST_SHARING) -tier integration $(PACKAGES) -- $(SIDE_BY_SIDE) -timeout 60m $(TESTFLAGS)
+else
+	@$(GOTEST) -tier integration -cached $(COMPUTING) -- -timeout 30m $(TESTFLAGS)
+	@$(IN_BATCHES) $(GOTEST_SHARING) -tier integration $(filter-out $(COMPUTING) $(CLUSTERS),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 30m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
+	@$(IN_BATCHES) $(GOTEST) -tier integration $(CLUSTERS) -- -timeout 60m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
+endif
+
+# The guides' commands, stuck changes with the words of why, the trial's report, alerts, traces, and the chart's values.
+test-integration.manual: integration-tools controlplane
+	$(call say,what the manual shows)
+	@$(GOTEST) -tier integration $(MANUAL_PACKAGES) -- -p 1 -timeout 30m -run $(MANUAL_PATTERN) $(TESTFLAGS)
 
 # An installation of the last release is upgraded, with sets in every state.
 test-integration.upgrade: released-modules controlplane
@@ -286,7 +309,7 @@ test-nodes.cloudnative-pg: node-tools controlplane
 RELEASE_PARTS := ci labeled seeds one-of-each race oldest-tour
 
 # With the commit itself as the base, .ci/run adds no system for the last change. The next part has them all.
-test-all.ci: generate-proto lint-workflows
+test-all.ci: generate-proto lint-workflows test-integration.manual
 	@ASSENT_BASE=HEAD .ci/run
 test-all.labeled:
 	@$(MAKE) test-systems.labeled APP="$$(.ci/systems others)"

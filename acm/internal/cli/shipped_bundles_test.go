@@ -11,20 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheShippedBundlesPassTheirOwnGate(t *testing.T) {
-	manifests, err := filepath.Glob(filepath.Join(bundles, "*", ".manifest"))
-	require.NoError(t, err)
-	require.NotEmpty(t, manifests)
-	for _, manifest := range manifests {
-		folder := filepath.Dir(manifest)
-		t.Run(filepath.Base(folder), func(t *testing.T) {
-			code, out := acm("check", folder)
-			require.Zero(t, code, out)
-			require.NotContains(t, out, "warning", "the shipped bundles show how it is done")
-		})
-	}
-}
-
 // A scenario has a team forbid deployments of etcd: a rule more, and its own tests in place of those of the thresholds. Whatever else
 // the bundle tests must still hold, or the team's edit is refused.
 func TestATeamMayFreezeDeploymentsOfTheShippedEtcdBundle(t *testing.T) {

@@ -214,6 +214,10 @@ var refusals = map[string]refusal{
 		object: "set", edit: both(set("spec.identity", "Index"), set("spec.swap.order", "AddFirst")),
 		field: "spec.swap.order", advice: "write RemoveFirst or remove the field",
 	},
+	"a second pod under the hostname of the only one": {
+		object: "set", edit: both(set("spec.identity", "Index"), set("spec.disruption.onlyPod", "Surge")),
+		field: "spec.disruption.onlyPod", advice: "write Stop or remove the field",
+	},
 	"an old pod that goes first though the new one has another name": {
 		object: "set", edit: set("spec.swap.order", "RemoveFirst"),
 		field: "spec.swap.order", advice: "write AddFirst or remove the field",

@@ -60,7 +60,7 @@ func (c checkout) calls() []string {
 }
 
 func TestCI(t *testing.T) {
-	fixed := []string{"make test TESTFLAGS=-count=1", "make verify -o generate-proto -o lint-workflows", "make test-integration", "make test-integration SUITE=upgrade"}
+	fixed := []string{"make test", "make verify -o generate-proto -o lint-workflows", "make test-integration", "make test-integration SUITE=upgrade"}
 	const labeled = "make test-systems SUITE=labeled APP=etcd redis postgresql"
 	const servers = "make test-systems SUITE=servers APP="
 

@@ -1,7 +1,7 @@
 // Command gotest is `go test` for the Makefile. It runs one tier's tests, fails a test that hangs, and ends with the
 // slowest packages, the failures and a count.
 //
-//	gotest [-tier TAG] PACKAGE... [-- FLAGS OF GO TEST]
+//	gotest [-tier TAG [-cached]] PACKAGE... [-- FLAGS OF GO TEST]
 package main
 
 import (
@@ -20,7 +20,9 @@ import (
 // options of one run.
 type options struct {
 	// tier is a build tag: only the tests that it adds run. Empty: the tests without a tag.
-	tier            string
+	tier string
+	// cached lets Go keep the results of a tier. That is only right for tests without a server or a tool, since Go's cache knows neither.
+	cached          bool
 	packages, flags []string
 	// silence is how long a test may go without output and without a subtest's start or end, in the time of an idle machine.
 	silence time.Duration
@@ -32,6 +34,7 @@ const withoutPlugins = "kustomize_disable_go_plugin_support"
 func main() {
 	var o options
 	flag.StringVar(&o.tier, "tier", "", "run only the tests that this build tag adds")
+	flag.BoolVar(&o.cached, "cached", false, "let Go keep the tier's results")
 	flag.DurationVar(&o.silence, "silence", 2*time.Minute, "fail a test that is silent for so long")
 	flag.Parse()
 	o.packages = flag.Args()
@@ -52,8 +55,10 @@ func run(ctx context.Context, out io.Writer, o options) error {
 		if err != nil {
 			return err
 		}
-		// Go's cache of results does not know the servers and tools that the upper tiers run.
-		args, o.packages = append(args, "-count=1", "-run", pattern), packages
+		args, o.packages = append(args, "-run", pattern), packages
+		if !o.cached {
+			args = append(args, "-count=1")
+		}
 	}
 	// -json has all output anyway. With -v, a subtest's end would be told only with its parent's.
 	flags := slices.DeleteFunc(slices.Clone(o.flags), func(f string) bool { return f == "-v" })

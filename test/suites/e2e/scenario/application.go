@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -165,6 +166,12 @@ func tellPeers(bundles, network string) error {
 	if !strings.Contains(string(text), shipped) {
 		return fmt.Errorf("%s has no peer_url %s", file, shipped)
 	}
+	// The ACM would run the tests of an edited bundle at each start, which takes minutes on a busy machine.
+	// TestEtcdsBundleStandsWhateverAddressesItsMembersHave runs them with such an address.
+	tests, err := filepath.Glob(filepath.Join(bundles, "etcd", "*_test.rego"))
+	for _, test := range tests {
+		err = errors.Join(err, os.Remove(test))
+	}
 	here := fmt.Sprintf(`"http://%s.{incarnation}.{number}:2380"`, network)
-	return os.WriteFile(file, []byte(strings.Replace(string(text), shipped, here, 1)), 0o600)
+	return errors.Join(err, os.WriteFile(file, []byte(strings.Replace(string(text), shipped, here, 1)), 0o600))
 }

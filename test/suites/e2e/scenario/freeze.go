@@ -46,12 +46,12 @@ test_never_approves_blind if {
 func (d *demo) freeze(ctx context.Context) (thaw func() error, err error) {
 	dir := filepath.Join(d.s.BundlesDir, "etcd")
 	policy, tests := filepath.Join(dir, "policy.rego"), filepath.Join(dir, "policy_test.rego")
-	oldPolicy, err1 := os.ReadFile(policy)
-	oldTests, err2 := os.ReadFile(tests)
-	if err := errors.Join(err1, err2); err != nil {
+	oldPolicy, err := os.ReadFile(policy)
+	if err != nil {
 		return nil, fmt.Errorf("reading the bundle: %w", err)
 	}
-	if err := writeBoth(policy, string(oldPolicy)+freezeRule, tests, freezeTest); err != nil {
+	frozenPolicy := string(oldPolicy) + freezeRule
+	if err := errors.Join(os.WriteFile(policy, []byte(frozenPolicy), 0o600), os.WriteFile(tests, []byte(freezeTest), 0o600)); err != nil {
 		return nil, err
 	}
 	text, err := d.s.ACM(ctx, "test", dir)
@@ -62,14 +62,10 @@ func (d *demo) freeze(ctx context.Context) (thaw func() error, err error) {
 	if err := d.s.PolicyInForce(ctx, revision); err != nil {
 		return nil, err
 	}
-	return func() error { return writeBoth(policy, string(oldPolicy), tests, string(oldTests)) }, nil
+	return func() error { return errors.Join(os.Remove(tests), os.WriteFile(policy, oldPolicy, 0o600)) }, nil
 }
 
 // frozen says whether the freeze denies the instance.
 func frozen(in v1alpha1.InstanceStatus) bool {
 	return in.State == v1alpha1.Denied && hasReason(in, func(code string) bool { return code == "etcd.audit_freeze" })
-}
-
-func writeBoth(a, textA, b, textB string) error {
-	return errors.Join(os.WriteFile(a, []byte(textA), 0o600), os.WriteFile(b, []byte(textB), 0o600))
 }
