@@ -25,13 +25,13 @@ test-systems.%: export GOGC ?= 400
 test-nodes.%: export GOGC ?= 400
 
 # go test begins packages in this order, and a slow one that began last would run alone. Many mostly wait: hence one more than cores.
-SLOWEST      := ./test/simulation ./config/release/packaging ./test/suites/e2e ./operator/chain ./acm/internal/cli ./test/suites/forecast ./operator
+SLOWEST      := ./test/simulation ./config/release/packaging ./operator/chain ./acm/internal/cli ./test/suites/forecast ./operator
 SIDE_BY_SIDE := -p $$(($$(nproc) + 1))
 
 list_packages = $(patsubst assent.dev/assent/%,./%,$(shell go list -find -e -tags integration $(1)))
 # These packages test the product. The others test our own test tools.
 PRODUCT_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) %/collecttest,$(call list_packages,./acm/... ./operator/... ./proto/... ./config/...)) \
-	./bundles ./policies ./test/suites/install ./test/suites/limits ./test/checks/manual ./test/suites/release ./test/harness/released ./test/checks/tiers ./test/demo/story
+	./bundles ./policies ./test/suites/e2e ./test/suites/install ./test/suites/limits ./test/checks/manual ./test/suites/release ./test/harness/released ./test/checks/tiers ./test/demo/story
 TOOL_PACKAGES = $(filter-out $(PRODUCT_PACKAGES) ./test/suites/realnode,$(call list_packages,./...))
 
 # Runs a command beside one API server, which tests in namespaces of their own share: see controlplane.Shared.
@@ -96,9 +96,10 @@ test.soak: integration-tools modules
 # The suites of make test-integration.
 
 # These packages need no server, so Go may keep their results.
-COMPUTING := ./acm/internal/policies/exhaustive ./test/simulation ./policies ./operator/internal/diagnose/cause
-# This one fills two cores alone. Beside others, its clusters' timers and polls run for longer, and take the CPU from all.
-CLUSTERS  := ./test/suites/install
+COMPUTING  := ./acm/internal/policies/exhaustive ./test/simulation ./policies ./operator/internal/diagnose/cause
+# These run alone. Beside others they take longer, and their writers, timers and polls use the CPU for all that time.
+UNDER_LOAD := ./test/suites/e2e
+CLUSTERS   := ./test/suites/install
 
 # These tests check what Assent prints, charts and renders, and that the manual's commands run. None decides whether a pod may go.
 OF_THE_MANUAL := TestEveryCommandOfTheGuidesWorksInOrder TestKubectlAssent$$/^stuck TestTrial TestScanBeforeAssentIsInstalled \
@@ -106,7 +107,7 @@ OF_THE_MANUAL := TestEveryCommandOfTheGuidesWorksInOrder TestKubectlAssent$$/^st
 	TestOneTraceFollowsAPodFromTheEditToReadyThroughRestartsOfBothPrograms TestValues TestConventionalValues TestLiStatefulSetPages TestOwnACMPage \
 	TestOneCommandInstallsFromAGitAddressAndFromOneFile TestAnOverlayOfAGitAddressChangesNamespacePrefixAndImages
 MANUAL_PATTERN  := '$(subst $() ,|,$(OF_THE_MANUAL:%=^%$$))'
-MANUAL_PACKAGES := $(CLUSTERS) ./bundles ./test/suites/e2e ./config/release/packaging
+MANUAL_PACKAGES := $(CLUSTERS) $(UNDER_LOAD) ./bundles ./config/release/packaging
 
 # Without this, each wakeup preempts a running process (SCHED_BATCH in sched(7)), and clusters spend a fifth of the CPU in the kernel.
 IN_BATCHES := chrt --batch 0
@@ -117,7 +118,8 @@ ifdef PACKAGES
 	@$(GOTEST_SHARING) -tier integration $(PACKAGES) -- $(SIDE_BY_SIDE) -timeout 60m $(TESTFLAGS)
 else
 	@$(GOTEST) -tier integration -cached $(COMPUTING) -- -timeout 30m $(TESTFLAGS)
-	@$(IN_BATCHES) $(GOTEST_SHARING) -tier integration $(filter-out $(COMPUTING) $(CLUSTERS),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 30m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
+	@$(GOTEST) -tier integration $(UNDER_LOAD) -- -timeout 30m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
+	@$(IN_BATCHES) $(GOTEST_SHARING) -tier integration $(filter-out $(COMPUTING) $(UNDER_LOAD) $(CLUSTERS),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 30m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
 	@$(IN_BATCHES) $(GOTEST) -tier integration $(CLUSTERS) -- -timeout 60m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
 endif
 
