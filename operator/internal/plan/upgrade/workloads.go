@@ -24,6 +24,8 @@ type Workload struct {
 	Kind       string `json:"kind"`
 	Namespace  string `json:"namespace"`
 	Name       string `json:"name"`
+	// IsTask is true for a custom resource whose pods end by themselves. Their number changes as its work goes on.
+	IsTask bool `json:"task,omitempty"`
 }
 
 // String returns a text such as "Deployment shop/web".
@@ -32,10 +34,11 @@ func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.
 // WorkloadOf returns the pod's workload. That stays the same during a rollout or a swap, unlike the pod's controller.
 func WorkloadOf(pod *corev1.Pod) Workload {
 	controller := metav1.GetControllerOfNoCopy(pod)
-	if controller == nil || (RunsToCompletion(pod) && controller.Kind != "Job") {
+	if controller == nil {
 		return Workload{}
 	}
 	w := Workload{APIVersion: controller.APIVersion, Kind: controller.Kind, Namespace: pod.Namespace, Name: controller.Name}
+	w.IsTask = RunsToCompletion(pod) && controller.Kind != "Job"
 	// A Deployment names its ReplicaSets after itself and the hash of their template.
 	deployment, isOfDeployment := strings.CutSuffix(w.Name, "-"+pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
 	switch {
@@ -63,9 +66,9 @@ type MovedWorkload struct {
 
 // Owner is what a workload's own object says. The zero value means that it could not be read.
 type Owner struct {
-	// Replicas is how many pods it wants now; nil if it has no such field. It is 0 if the object is deleted.
+	// Replicas is how many pods it wants now; nil if it has no such field. It is 0 if the object is deleted, or its task is done.
 	Replicas *int
-	// Error is why it last failed to create a pod.
+	// Error is why it last failed to create a pod, or why its task has failed.
 	Error string
 }
 
@@ -123,6 +126,9 @@ func (p *planner) noteMovedPods(m *member, pods []Pod) {
 	for _, pod := range onNode {
 		// The last Survey may be older than a pod.
 		ready := max(p.Memory.census.counts[pod.Workload].ready, counts[pod.Workload].ready)
+		if pod.Workload.IsTask {
+			ready = min(ready, 1)
+		}
 		at := slices.IndexFunc(m.Moved, func(moved MovedWorkload) bool { return moved.Workload == pod.Workload })
 		switch {
 		case at >= 0:

@@ -86,6 +86,40 @@ func TestMovedWorkloads(t *testing.T) {
 		require.NotNil(t, f.result)
 		require.Contains(t, f.result.Failures[0], "has 2 of 3 Ready pods")
 	})
+	for name, c := range map[string]struct {
+		owner   Owner
+		goesOn  bool
+		failure string
+	}{
+		"an evicted task that has failed":     {owner: Owner{Error: "the task has failed"}, failure: "Workflow ci/build has 0 of 1 Ready pods: the task has failed"},
+		"an evicted task of unknown outcome":  {failure: "Workflow ci/build has 0 of 1 Ready pods"},
+		"an evicted task that has succeeded":  {owner: Owner{Replicas: new(0)}},
+		"a task that goes on with fewer pods": {goesOn: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// A task's pod is no longer Ready once its first container has ended.
+			step := corev1.Pod{Spec: corev1.PodSpec{NodeName: "n0", RestartPolicy: corev1.RestartPolicyNever}, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
+			step.Namespace = "ci"
+			step.OwnerReferences = []metav1.OwnerReference{{Kind: "Workflow", Name: "build", UID: "build", Controller: new(true)}}
+			f := newFixture(t, readyNodes(1), 1, Request{})
+			f.pods = PodsOf([]corev1.Pod{step, step})
+			f.settle()
+			f.pods = nil
+			if c.goesOn {
+				step.Spec.NodeName = "other"
+				f.pods = PodsOf([]corev1.Pod{step})
+			}
+			f.owners = map[Workload]Owner{WorkloadOf(&step): c.owner}
+			f.answerClear("n0")
+			f.endJob("n0", "")
+			f.annotate("n0", v1alpha1.AnnotationMaintenanceStatus, nodestate.Answer{RequestID: markPrefix, State: nodestate.Returned})
+			pass(f, time.Hour)
+			require.Equal(t, c.failure == "", f.result.Finished, f.result.Failures)
+			if c.failure != "" {
+				require.Contains(t, f.result.Failures[0], c.failure)
+			}
+		})
+	}
 	t.Run("a scale-in is no loss", func(t *testing.T) {
 		afterFirstNode(t, 3, Owner{Replicas: new(2)}).requireMarked("n1")
 	})
@@ -101,7 +135,7 @@ func TestWorkloadOf(t *testing.T) {
 		"a ReplicaSet":    {kind: "ReplicaSet", name: "web", want: Workload{Kind: "ReplicaSet", Name: "web"}},
 		"a LiStatefulSet": {kind: "StatefulPod", name: "db-0-i1", want: Workload{Kind: "LiStatefulSet", Name: "db"}},
 		"a Job":           {kind: "Job", name: "backup", restart: corev1.RestartPolicyNever, want: Workload{Kind: "Job", Name: "backup"}},
-		"another task":    {kind: "TaskRun", name: "build", restart: corev1.RestartPolicyNever},
+		"another task":    {kind: "TaskRun", name: "build", restart: corev1.RestartPolicyNever, want: Workload{Kind: "TaskRun", Name: "build", IsTask: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := &corev1.Pod{Spec: corev1.PodSpec{RestartPolicy: c.restart}}
@@ -125,7 +159,7 @@ func TestPreemptedWorkloads(t *testing.T) {
 	}{
 		"preempted":                   {podOf("batch", "b", "other", 0), []Pod{successor}, "Deployment shop/batch has 0 of 1 Ready pods"},
 		"without a controller":        {Pod{Name: "shop/b", UID: "b", Node: "other", Ready: true}, []Pod{successor}, "no controller creates it again"},
-		"a task that has ended":       {Pod{Name: "shop/b", UID: "b", Owner: "task", Node: "other", Ready: true}, []Pod{successor}, ""},
+		"a task that has ended":       {Pod{Name: "shop/b", UID: "b", Owner: "task", Workload: Workload{Kind: "TaskRun", IsTask: true}, Node: "other", Ready: true}, []Pod{successor}, ""},
 		"preempted, and back":         {podOf("batch", "b", "other", 0), []Pod{successor, podOf("batch", "c", "n0", 0)}, ""},
 		"lost on another node":        {podOf("batch", "b", "third", 0), []Pod{successor}, ""},
 		"lost with the same priority": {podOf("batch", "b", "other", 10), []Pod{successor}, ""},

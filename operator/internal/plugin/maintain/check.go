@@ -143,7 +143,8 @@ func (c *checker) findEligible(r *resident, request string, matches func(*corev1
 func (c *checker) groupsOf(ctx context.Context, pods []*resident) (groups []*replicaGroup) {
 	byTemplate := map[string]*replicaGroup{}
 	for _, r := range pods {
-		if !r.successorNeedsNode || upgrade.WorkloadOf(r.Pod) == (upgrade.Workload{}) {
+		w := upgrade.WorkloadOf(r.Pod)
+		if !r.successorNeedsNode || w == (upgrade.Workload{}) || w.IsTask {
 			continue
 		}
 		template := c.templateOf(ctx, r)

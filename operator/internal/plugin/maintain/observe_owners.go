@@ -20,7 +20,7 @@ import (
 	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
-// ownerFields are the fields that Kubernetes' workloads have in common with most custom resources, and those of a Job.
+// ownerFields are the fields that Kubernetes' workloads have in common with most custom resources, and those of a Job or a task.
 type ownerFields struct {
 	Spec struct {
 		Replicas    *int `json:"replicas"`
@@ -29,6 +29,7 @@ type ownerFields struct {
 		Suspend     bool `json:"suspend"`
 	} `json:"spec"`
 	Status struct {
+		Phase      string             `json:"phase"`
 		Succeeded  int                `json:"succeeded"`
 		Conditions []metav1.Condition `json:"conditions"`
 	} `json:"status"`
@@ -68,6 +69,9 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &fields) != nil {
 		fields = ownerFields{} // a custom resource may use these names for something else
 	}
+	if w.IsTask {
+		return fields.outcomeOfTask(), nil
+	}
 	if slices.Contains(groupsThatCountPods, object.GroupVersionKind().Group) {
 		owner.Replicas = fields.Spec.Replicas
 	}
@@ -104,6 +108,24 @@ func (u *Upgrade) readOrphanedReplicaSets(ctx context.Context, w upgrade.Workloa
 		}
 	}
 	return owner, nil
+}
+
+// outcomeOfTask reads how a task has ended. Pods and Argo's Workflows have a phase. Tekton sets the condition Succeeded to true or false,
+// and Kubeflow sets Succeeded or Failed. The result is empty while the task runs, and for any other form.
+func (f ownerFields) outcomeOfTask() upgrade.Owner {
+	const succeeded, failed = "Succeeded", "Failed"
+	for _, c := range f.Status.Conditions {
+		if (c.Type == succeeded && c.Status == metav1.ConditionFalse) || (c.Type == failed && c.Status == metav1.ConditionTrue) {
+			return upgrade.Owner{Error: "the task has failed: " + c.Message}
+		}
+	}
+	switch {
+	case f.Status.Phase == failed || f.Status.Phase == "Error":
+		return upgrade.Owner{Error: "the task has the phase " + f.Status.Phase}
+	case f.Status.Phase == succeeded || meta.IsStatusConditionTrue(f.Status.Conditions, succeeded):
+		return upgrade.Owner{Replicas: new(0)}
+	}
+	return upgrade.Owner{}
 }
 
 // podsOfJob returns how many pods a Job still runs at once, as in Kubernetes' page "Jobs".

@@ -57,3 +57,32 @@ func TestReadOwners(t *testing.T) {
 		})
 	}
 }
+
+func TestOutcomeOfTask(t *testing.T) {
+	condition := func(kind, status string) map[string]any {
+		return map[string]any{"conditions": []any{map[string]any{"type": kind, "status": status, "message": "evicted"}}}
+	}
+	done, failed := upgrade.Owner{Replicas: new(0)}, upgrade.Owner{Error: "the task has failed: evicted"}
+	for name, c := range map[string]struct {
+		status map[string]any
+		want   upgrade.Owner
+	}{
+		"a true condition Succeeded":     {condition("Succeeded", "True"), done},
+		"a false condition Succeeded":    {condition("Succeeded", "False"), failed},
+		"an unknown condition Succeeded": {condition("Succeeded", "Unknown"), upgrade.Owner{}},
+		"the condition Failed":           {condition("Failed", "True"), failed},
+		"the phase Succeeded":            {map[string]any{"phase": "Succeeded"}, done},
+		"the phase Error":                {map[string]any{"phase": "Error"}, upgrade.Owner{Error: "the task has the phase Error"}},
+		"another form":                   {map[string]any{"phase": int64(3)}, upgrade.Owner{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			task := &unstructured.Unstructured{Object: map[string]any{
+				"apiVersion": "example.com/v1", "kind": "Task", "metadata": map[string]any{"namespace": "ci", "name": "build"}, "status": c.status,
+			}}
+			u := &Upgrade{Client: fake.NewClientBuilder().WithObjects(task).Build()}
+			got, err := u.readOwner(t.Context(), upgrade.Workload{APIVersion: "example.com/v1", Kind: "Task", Namespace: "ci", Name: "build", IsTask: true})
+			require.NoError(t, err)
+			require.Equal(t, c.want, got)
+		})
+	}
+}
