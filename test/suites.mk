@@ -119,7 +119,7 @@ ifdef PACKAGES
 else
 	@$(GOTEST) -tier integration -cached $(COMPUTING) -- -timeout 30m $(TESTFLAGS)
 	@$(GOTEST) -tier integration $(UNDER_LOAD) -- -timeout 30m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
-	@$(GOTEST_SHARING) -tier integration $(filter-out $(COMPUTING) $(UNDER_LOAD) $(CLUSTERS),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 30m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
+	@$(IN_BATCHES) $(GOTEST_SHARING) -tier integration $(filter-out $(COMPUTING) $(UNDER_LOAD) $(CLUSTERS),$(PRODUCT_PACKAGES)) -- $(SIDE_BY_SIDE) -timeout 30m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
 	@$(IN_BATCHES) $(GOTEST) -tier integration $(CLUSTERS) -- -timeout 60m -skip $(MANUAL_PATTERN) $(TESTFLAGS)
 endif
 
