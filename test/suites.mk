@@ -109,7 +109,7 @@ OF_THE_MANUAL := TestEveryCommandOfTheGuidesWorksInOrder TestKubectlAssent$$/^st
 MANUAL_PATTERN  := '$(subst $() ,|,$(OF_THE_MANUAL:%=^%$$))'
 MANUAL_PACKAGES := $(CLUSTERS) $(UNDER_LOAD) ./bundles ./config/release/packaging
 
-# Without this, each wakeup preempts a running process (SCHED_BATCH in sched(7)), and clusters spend a fifth of the CPU in the kernel.
+# Without this, each wakeup preempts a running process (SCHED_BATCH in sched(7)), and a cluster has thousands of wakeups a second.
 IN_BATCHES := chrt --batch 0
 
 test-integration.default: integration-tools controlplane
