@@ -40,11 +40,10 @@ func PodsOf(all []corev1.Pod) (pods []Pod) {
 		if owner.Kind == "DaemonSet" || metav1.HasAnnotation(p.ObjectMeta, corev1.MirrorPodAnnotationKey) || podstate.Terminal(p) {
 			continue
 		}
-		workload := WorkloadOf(p)
 		// A task's pod is not Ready once one of its containers has ended, as after its first step.
-		isReady := podstate.Ready(p) || (workload.IsTask && p.Status.Phase == corev1.PodRunning)
+		isReady := podstate.Ready(p) || (RunsToCompletion(p) && p.Status.Phase == corev1.PodRunning)
 		pods = append(pods, Pod{
-			Name: p.Namespace + "/" + p.Name, UID: p.UID, Owner: owner.UID, Workload: workload, Node: p.Spec.NodeName,
+			Name: p.Namespace + "/" + p.Name, UID: p.UID, Owner: owner.UID, Workload: WorkloadOf(p), Node: p.Spec.NodeName,
 			Pending: p.Status.Phase == corev1.PodPending, Ready: isReady, Terminating: p.DeletionTimestamp != nil,
 			Priority: ptr.Deref(p.Spec.Priority, 0), NominatedNode: p.Status.NominatedNodeName, SchedulerError: schedulerErrorOf(p),
 		})

@@ -19,7 +19,7 @@ type census struct {
 func newCensus(pods []Pod) census {
 	c := census{counts: countPods(pods), exists: map[types.UID]bool{}, byNode: map[string][]Pod{}, byWorkload: map[Workload][]Pod{}}
 	for _, pod := range pods {
-		if pod.Terminating || pod.Workload.IsTask { // a task may end by itself
+		if pod.Terminating {
 			continue
 		}
 		c.exists[pod.UID] = true

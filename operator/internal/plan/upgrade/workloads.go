@@ -24,7 +24,7 @@ type Workload struct {
 	Kind       string `json:"kind"`
 	Namespace  string `json:"namespace"`
 	Name       string `json:"name"`
-	// IsTask is true for a custom resource whose pods end by themselves. Their number changes as its work goes on.
+	// IsTask is true for a custom resource whose pods end by themselves. Only its status tells whether a pod that is gone was still needed.
 	IsTask bool `json:"task,omitempty"`
 }
 
@@ -126,9 +126,6 @@ func (p *planner) noteMovedPods(m *member, pods []Pod) {
 	for _, pod := range onNode {
 		// The last Survey may be older than a pod.
 		ready := max(p.Memory.census.counts[pod.Workload].ready, counts[pod.Workload].ready)
-		if pod.Workload.IsTask {
-			ready = min(ready, 1)
-		}
 		at := slices.IndexFunc(m.Moved, func(moved MovedWorkload) bool { return moved.Workload == pod.Workload })
 		switch {
 		case at >= 0:

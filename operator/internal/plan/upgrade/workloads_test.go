@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -88,13 +89,14 @@ func TestMovedWorkloads(t *testing.T) {
 	})
 	for name, c := range map[string]struct {
 		owner   Owner
-		goesOn  bool
+		running int
 		failure string
 	}{
-		"an evicted task that has failed":     {owner: Owner{Error: "the task has failed"}, failure: "Workflow ci/build has 0 of 1 Ready pods: the task has failed"},
-		"an evicted task of unknown outcome":  {failure: "Workflow ci/build has 0 of 1 Ready pods"},
+		"an evicted task that has failed":     {owner: Owner{Error: "the task has failed"}, failure: "Workflow ci/build has 0 of 2 Ready pods: the task has failed"},
+		"an evicted task of unknown outcome":  {failure: "Workflow ci/build has 0 of 2 Ready pods"},
 		"an evicted task that has succeeded":  {owner: Owner{Replicas: new(0)}},
-		"a task that goes on with fewer pods": {goesOn: true},
+		"a task that goes on with fewer pods": {running: 1, failure: "Workflow ci/build has 1 of 2 Ready pods"},
+		"an evicted task that runs again":     {running: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			// A task's pod is no longer Ready once its first container has ended.
@@ -104,11 +106,8 @@ func TestMovedWorkloads(t *testing.T) {
 			f := newFixture(t, readyNodes(1), 1, Request{})
 			f.pods = PodsOf([]corev1.Pod{step, step})
 			f.settle()
-			f.pods = nil
-			if c.goesOn {
-				step.Spec.NodeName = "other"
-				f.pods = PodsOf([]corev1.Pod{step})
-			}
+			step.Spec.NodeName = "other"
+			f.pods = PodsOf(slices.Repeat([]corev1.Pod{step}, c.running))
 			f.owners = map[Workload]Owner{WorkloadOf(&step): c.owner}
 			f.answerClear("n0")
 			f.endJob("n0", "")
@@ -123,6 +122,12 @@ func TestMovedWorkloads(t *testing.T) {
 	t.Run("a scale-in is no loss", func(t *testing.T) {
 		afterFirstNode(t, 3, Owner{Replicas: new(2)}).requireMarked("n1")
 	})
+}
+
+func TestARunningJobCountsWhileItsPodIsNotReady(t *testing.T) {
+	pod := corev1.Pod{Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever}, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
+	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "Job", Name: "backup", Controller: new(true)}}
+	require.True(t, PodsOf([]corev1.Pod{pod})[0].Ready)
 }
 
 func TestWorkloadOf(t *testing.T) {
@@ -152,6 +157,9 @@ func TestPreemptedWorkloads(t *testing.T) {
 		return Pod{Name: "shop/" + uid, UID: types.UID(uid), Owner: types.UID(app), Workload: w, Node: node, Ready: true, Priority: priority}
 	}
 	successor := podOf("web", "new", "other", 10)
+	taskOf := func(name string) Pod {
+		return Pod{Name: "shop/b", UID: "b", Owner: "task", Workload: Workload{Kind: "TaskRun", Namespace: "shop", Name: name, IsTask: true}, Node: "other", Ready: true}
+	}
 	for name, c := range map[string]struct {
 		lost    Pod
 		after   []Pod
@@ -159,7 +167,8 @@ func TestPreemptedWorkloads(t *testing.T) {
 	}{
 		"preempted":                   {podOf("batch", "b", "other", 0), []Pod{successor}, "Deployment shop/batch has 0 of 1 Ready pods"},
 		"without a controller":        {Pod{Name: "shop/b", UID: "b", Node: "other", Ready: true}, []Pod{successor}, "no controller creates it again"},
-		"a task that has ended":       {Pod{Name: "shop/b", UID: "b", Owner: "task", Workload: Workload{Kind: "TaskRun", IsTask: true}, Node: "other", Ready: true}, []Pod{successor}, ""},
+		"a task that has ended":       {taskOf("done"), []Pod{successor}, ""},
+		"a preempted task":            {taskOf("build"), []Pod{successor}, "TaskRun shop/build has 0 of 1 Ready pods"},
 		"preempted, and back":         {podOf("batch", "b", "other", 0), []Pod{successor, podOf("batch", "c", "n0", 0)}, ""},
 		"lost on another node":        {podOf("batch", "b", "third", 0), []Pod{successor}, ""},
 		"lost with the same priority": {podOf("batch", "b", "other", 10), []Pod{successor}, ""},
@@ -167,6 +176,7 @@ func TestPreemptedWorkloads(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, readyNodes(1), 1, Request{})
 			f.pods = []Pod{podOf("web", "old", "n0", 10), c.lost}
+			f.owners = map[Workload]Owner{taskOf("done").Workload: {Replicas: new(0)}}
 			f.settle()
 			f.pods = []Pod{successor}
 			f.answerClear("n0")
