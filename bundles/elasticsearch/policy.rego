@@ -108,7 +108,7 @@ defer contains r if {
 #   Whatever the budgets allow, unless they go with their zone. A node without a vote counts, too: it is given the vote of one that goes.
 #   A node that is unhealthy itself is down already.
 # custom:
-#   codes: [elasticsearch.one_master] # Another master-eligible node is down. They go one at a time.
+#   codes: [elasticsearch.one_master] # Another master-eligible node is down. They go one at a time, or with their zone if a majority is outside it.
 #   ends: itself
 #   cost: outage
 # related_resources:

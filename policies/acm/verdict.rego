@@ -97,12 +97,14 @@ library_is_silent if {
 	data.acm.deny == set()
 	data.acm.defer == set()
 	data.acm.warn == set()
-	not needs_more_than_checks
+	not may_give_up_data
 }
 
 has_warning(name) if data.apps[name].warn != set()
 
-needs_more_than_checks if input.operation.type in {"scale-in", "swap"}
+may_give_up_data if input.operation.type in {"scale-in", "swap"}
+
+needs_more_than_checks if may_give_up_data
 
 needs_more_than_checks if {
 	some r in data.acm.defer

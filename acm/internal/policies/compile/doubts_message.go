@@ -31,13 +31,26 @@ func (w *doubtWriter) addQuotes(r *ast.Rule, start place) {
 		if collected, _ := dueAt(w.Manifest, field); collected != nil && !testsFact {
 			continue
 		}
-		text := ast.String(regoast.FormatRef(field) + ", which its message quotes, has no value")
 		w.quotes[e] = true
+		if isReadByCondition(e.Operand(1), r.Body, prints) {
+			continue
+		}
+		text := ast.String(regoast.FormatRef(field) + ", which its message quotes, has no value")
 		w.sources[e] = append(w.sourcesOf(e, start.after(r.Body[:i]...)), doubtSource{
 			conditions: []string{timesHeld([]string{e.String()}) + " == 0", "not data.acm.doubt.cannot_report"},
 			paths:      misread(text.String()),
 		})
 	}
+}
+
+// isReadByCondition reports whether the rule's conditions hold only if the term has a value. Most messages quote what the rule has compared.
+func isReadByCondition(term *ast.Term, body ast.Body, prints []bool) bool {
+	for i, e := range body {
+		if !prints[i] && e.IsEquality() && !e.Negated && e.With == nil && e.Operand(1).Equal(term) {
+			return true
+		}
+	}
+	return false
 }
 
 // misread returns a set of paths for a doubt that no unknown fact causes. text is Rego, and doubt.description puts it into the reason.

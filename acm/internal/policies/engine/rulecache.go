@@ -11,13 +11,16 @@ import (
 	"assent.dev/assent/acm/internal/policies/regoast"
 )
 
-// commonInputs are the parts of an input that are mostly the same from one pod to the next: thresholds, the kind of step, and the
-// application's health. The list decides only what is worth caching. A value is reused only after its inputs were compared.
+// commonInputs are the parts of an input that are mostly the same from one pod to the next: thresholds, the kind of step, the kind
+// of storage, and the application's health. The list decides only what is worth caching.
+// A value is reused only after its inputs were compared.
 var commonInputs = []string{
 	"options", "disabled", "election", "application.bootstrapping", "totals.pods", "totals.unexpected",
 	"operation.type", "operation.stage", "operation.takes_down", "operation.leaves", "operation.joins",
-	"target.down", "target.goes_down", "target.is_leader", "target.quorum", "target.others",
-	"target.member.healthy", "target.member.voter",
+	"operation.kubernetes_would_wait", "operation.makes_room",
+	"target.down", "target.goes_down", "target.is_leader", "target.quorum", "target.others", "target.ephemeral", "target.local_data",
+	"target.member.healthy", "target.member.voter", "target.member.condition", "target.member.disk_error", "target.member.persists",
+	"target.member.unknown",
 }
 
 // document is what the rules of one name define together.
@@ -39,23 +42,34 @@ type sharedValue struct {
 	value  *ast.Term
 }
 
-// documents are those of one scope, by the hash of their paths. Safe for concurrent use.
-type documents map[int]*document
+// documents are those of one scope. Safe for concurrent use.
+type documents map[pathEnd]*document
+
+// pathEnd is the end of a document's package, and its name. OPA looks a document up at each reference, and a whole path is slow to hash.
+type pathEnd [2]ast.String
+
+func endOf(path ast.Ref) (end pathEnd) {
+	if len(path) >= len(end) {
+		end[0], _ = path[len(path)-2].Value.(ast.String)
+		end[1], _ = path[len(path)-1].Value.(ast.String)
+	}
+	return end
+}
 
 // documentsOf returns the documents of the reached rules. It leaves out functions, rules with keys in their names, and a second path with
-// the same hash.
+// the same end.
 func documentsOf(reached *dependencies) documents {
 	all := documents{}
 	for rule := range reached.rules {
 		path := rule.Ref()
-		if len(rule.Head.Args) > 0 || len(rule.Head.Ref()) > 1 || all[path.Hash()] != nil {
+		if len(rule.Head.Args) > 0 || len(rule.Head.Ref()) > 1 || all[endOf(path)] != nil {
 			continue
 		}
 		d := &document{path: path, slot: len(all)}
 		if path.HasPrefix(libraryRef) {
 			d.inputs, d.shared = sharedInputs(dependenciesOf(reached.compiler, reached.checks, path))
 		}
-		all[path.Hash()] = d
+		all[endOf(path)] = d
 	}
 	return all
 }
@@ -116,7 +130,7 @@ func (c *ruleCache) documentAt(path ast.Ref) *document {
 	if c.depth > 0 {
 		return nil
 	}
-	if d := c.documents[path.Hash()]; d != nil && slices.EqualFunc(d.path, path, (*ast.Term).Equal) {
+	if d := c.documents[endOf(path)]; d != nil && slices.EqualFunc(d.path, path, (*ast.Term).Equal) {
 		return d
 	}
 	return nil

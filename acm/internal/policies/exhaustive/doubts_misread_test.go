@@ -53,6 +53,8 @@ func TestUndefinedMessage(t *testing.T) {
 		"a Job by its name":      {jobs + `.manual.status.active == 1; m := sprintf("%s", [` + jobs + `.manual.status.startTime])`, "startTime, which"},
 		"a field of the target":  {`m := sprintf("%v", [input.target.member.condition.name]); ` + jobs + ".manual", "condition.name, which"},
 		"a field that is false":  {runs + `m := sprintf("%s: %v", [name, job.spec.suspend])`, "manual: false"},
+		"a compared field":       {runs + `m := sprintf("%s: %d", [name, job.status.active])`, "manual: 1"},
+		"a negated field":        {runs + `not job.status.failed == 1; m := sprintf("%d", [job.status.failed])`, "status.failed, which"},
 		"a false condition":      {runs + `name == "other"; ` + owner, ""},
 		"a later false one":      {runs + owner + `; job.spec.suspend`, ""},
 		"a line of its own":      {runs + `by := job.metadata.labels.hold; m := sprintf("%s by %s", [name, by])`, ""},
