@@ -29,11 +29,14 @@ type Preview struct {
 	Denied bool
 	// ChangesIn is when the first planned hold ends, or when one begins after an approval; zero if the policy does not say.
 	ChangesIn time.Duration
+	// ownerHandsOver is true if the database's own operator moves its leader, which is no need of a rule. ForSet sets it.
+	ownerHandsOver bool
 }
 
-// ForSet returns the preview without the team's refusal of an outage, if the set's only pod gets a second one and so has none.
+// ForSet adds what only the set shows. It drops the team's refusal of an outage, if the set's only pod gets a second one and so has none.
 // A denial hides the deferrals. So this is only for a swap, whose stages the policy judges itself.
 func (p Preview) ForSet(set *v1alpha1.LiStatefulSet) Preview {
+	p.ownerHandsOver = workload.FactsOf(set).Owned
 	refusesOutage := func(r v1alpha1.Reason) bool { return r.Code == "restart.held" }
 	isSwapped := draining.Surges(set) && workload.Of(set).Creates()
 	if !isSwapped || !slices.ContainsFunc(p.Reasons, refusesOutage) {
@@ -152,13 +155,13 @@ func (p Preview) AgainstReplacement() v1alpha1.Reason {
 	return v1alpha1.Reason{}
 }
 
-// shippedHandovers are the codes whose need can only be leader.transfer. They have none if the database's operator switches over, or while
-// a team's preparation comes first.
-var shippedHandovers = []string{"cloudnative_pg.primary", "leader.transfer_first", "shards.transfer_first"}
+// libraryHandovers are the library's codes whose need can only be leader.transfer. They have none while a team's preparation comes first.
+var libraryHandovers = []string{"leader.transfer_first", "shards.transfer_first"}
 
 // needsBeside returns how many of the needs are certainly not that of the handover.
 func (p Preview) needsBeside(handover v1alpha1.Reason) int {
-	if slices.Contains(shippedHandovers, handover.Code) && !slices.Contains(p.Needs, "leader.transfer") {
+	hasNoOtherNeed := p.ownerHandsOver || slices.Contains(libraryHandovers, handover.Code)
+	if hasNoOtherNeed && !slices.Contains(p.Needs, "leader.transfer") {
 		return len(p.Needs)
 	}
 	return max(0, len(p.Needs)-1)

@@ -72,6 +72,7 @@ func lagging(message string) drainability.Finding {
 }
 
 func TestOfPod(t *testing.T) {
+	owned := standIn(v1alpha1.Guards{Owners: &[]metav1.OwnerReference{{Kind: "Cluster", Name: "db"}}})
 	pdb := func(ends v1alpha1.ReasonEnd) v1alpha1.Reason {
 		return v1alpha1.Reason{Code: "cap.full", Kind: v1alpha1.KindPDB, Ends: ends}
 	}
@@ -88,8 +89,8 @@ func TestOfPod(t *testing.T) {
 		"own_preparation":             {preview: deferred(1, "team.evict_leaders"), want: "True Approved "},
 		"own_preparation_and_window":  {preview: deferred(1, "team.evict_leaders", "window.closed"), want: "False PlannedHold window.closed"},
 		"preparation_before_handover": {preview: flushing("leader.transfer_first"), want: "True Approved "},
-		"preparation_and_switchover":  {preview: flushing("cloudnative_pg.primary"), want: "True Approved "},
-		"preparation_and_lag":         {preview: flushing("cloudnative_pg.primary", "cloudnative_pg.lagging"), want: "False Held cloudnative_pg.lagging"},
+		"preparation_and_switchover":  {preview: flushing("cloudnative_pg.primary").ForSet(owned), want: "True Approved "},
+		"preparation_and_lag":         {preview: flushing("cloudnative_pg.primary", "cloudnative_pg.lagging").ForSet(owned), want: "False Held cloudnative_pg.lagging"},
 		"owner_switches_over":         {preview: deferred(0, "cloudnative_pg.primary"), obstacle: pdb(v1alpha1.EndsByItself), want: "True Approved "},
 		"owners_pdb_never_opens":      {obstacle: pdb(v1alpha1.EndsWithDecision), want: "False Held cap.full"},
 		"owners_pdb_awaits_repair":    {obstacle: pdb(v1alpha1.EndsWithRepair), want: "False Held cap.full"},

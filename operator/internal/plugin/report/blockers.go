@@ -39,7 +39,7 @@ func (r *Reporter) Blockers(ctx context.Context, sets []*snapshot.Set, nodes []s
 		isNamed := map[string]bool{}
 		for _, s := range a.Steps {
 			reasons := slices.DeleteFunc(slices.Clone(s.Reasons), cause.OnlyOrders)
-			lasting := drainable.Preview{Reasons: reasons, Needs: s.Needs}.LastingReasons()
+			lasting := drainable.Preview{Reasons: reasons, Needs: s.Needs}.ForSet(a.set).LastingReasons()
 			if len(lasting) == 0 || isNamed[s.Node] {
 				continue
 			}

@@ -67,6 +67,7 @@ func TestCordonHold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := &v1alpha1.LiStatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}}
+			set.Spec.Guards = &v1alpha1.Guards{Owners: &[]metav1.OwnerReference{{Kind: "Cluster", Name: "db"}}}
 			require.Equal(t, c.want, cordonHoldOf(set, "db-1", c.obstacle, drainPreviewOf(c.verdict, c.err)))
 		})
 	}

@@ -56,6 +56,8 @@ type Application struct {
 	Splits []zonesplit.Split `json:"-"`
 	// heldBack has the first step with each reason that keeps a pod waiting while others of its zone go.
 	heldBack []Step
+	// set is one of the application's sets.
+	set *v1alpha1.LiStatefulSet
 }
 
 // Step is what would be done to one pod.

@@ -62,6 +62,7 @@ func (r *Reporter) previewApplication(ctx context.Context, preview *Preview, set
 		t.addSteps(ctx, left)
 	}
 	a := Application{Namespace: set.Namespace, Name: set.ApplicationName(), Policy: set.Spec.Policy, Bundle: set.Guard().Bundle, Steps: t.steps}
+	a.set = set.LiStatefulSet
 	a.heldBack = t.heldBack
 	slices.SortStableFunc(a.Steps, func(a, b Step) int { return cmp.Compare(a.sortRank(), b.sortRank()) })
 	outcome := Done

@@ -35,6 +35,8 @@ func fixOf(reason v1alpha1.Reason, g Guard) string {
 		return "spread the pods evenly over three zones, with topologySpreadConstraints. At most half of them go at once"
 	case strings.HasPrefix(reason.Code, "pace."):
 		return "change checks.pace of policy " + g.Policy
+	case acmrequest.MeaningOf(reason).OnlyOrders():
+		return "none is needed. The database asks for this order"
 	}
 	switch reason.Code {
 	case "budget.application", "budget.set", "budget.zone":
@@ -43,10 +45,8 @@ func fixOf(reason v1alpha1.Reason, g Guard) string {
 		return "put the copies of each shard into different zones; docs/guard/zones.md names the setting of each system"
 	case "shards.unsatisfiable":
 		return "give that shard more replicas"
-	case "quorum.majority", "leaders.majority", "elasticsearch.one_master":
+	case "quorum.majority", "leaders.majority":
 		return "spread the voters evenly over three zones, so that a majority is outside each"
-	case "leader.last", "shards.leader_last", "elasticsearch.last_master", "elasticsearch.colder_first":
-		return "none is needed. The database asks for this order"
 	}
 	return "that is a rule of policy " + g.Policy + "; docs/reference/reason-codes.md explains the shipped ones"
 }
