@@ -51,7 +51,10 @@ func statementOf(c *acmv1.Copies) copies.Statement {
 	if len(c.GetGroups()) > acmv1.MaxCopyGroups || len(c.GetHistory()) > acmv1.MaxHistoryIDs || slices.ContainsFunc(c.GetHistory(), isTooLong) {
 		return copies.Statement{Problem: "the ACM's answer about its copies exceeds the limits of the protocol"}
 	}
-	s := copies.Statement{Proven: c.GetProven(), Ahead: c.GetAhead(), History: c.GetHistory(), Problem: acmv1.CutBundleError(c.GetProblem())}
+	s := copies.Statement{
+		Proven: c.GetProven(), Ahead: c.GetAhead(), Term: c.GetTerm(), History: c.GetHistory(), Position: c.GetPosition(),
+		Problem: acmv1.CutBundleError(c.GetProblem()),
+	}
 	for _, group := range c.GetGroups() {
 		s.Groups = append(s.Groups, group.GetPods()[:min(len(group.GetPods()), acmv1.MaxCopyGroupPods)])
 	}

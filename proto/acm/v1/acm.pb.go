@@ -2904,7 +2904,12 @@ type Copies struct {
 	Problem string `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`
 	// The member leads, and acknowledges writes before the groups have them. So the proof does not cover its crash.
 	// Leave it false in an approval: the stop that follows hands the last writes over.
-	Ahead         bool `protobuf:"varint,5,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	Ahead bool `protobuf:"varint,5,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	// With ahead: a number that each takeover changes, such as a term or a timeline. By it the operator notices another leader between two polls.
+	Term int64 `protobuf:"varint,6,opt,name=term,proto3" json:"term,omitempty"`
+	// With history: how much of it the member has, such as the offset in its log. 0 if the system does not say.
+	// A member that returns with less than it had, as from a backup, is no copy of a member that has stopped since.
+	Position      int64 `protobuf:"varint,7,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2972,6 +2977,20 @@ func (x *Copies) GetAhead() bool {
 		return x.Ahead
 	}
 	return false
+}
+
+func (x *Copies) GetTerm() int64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *Copies) GetPosition() int64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
 }
 
 // CopyGroup names other pods, each of which has one part of a member's data: it shares that history, and has caught up.
@@ -4914,13 +4933,15 @@ const file_acm_v1_acm_proto_rawDesc = "" +
 	"\x06copies\x18\x15 \x01(\v2\x0e.acm.v1.CopiesR\x06copies\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc5\x01\n" +
 	"\x06Copies\x12\x16\n" +
 	"\x06proven\x18\x01 \x01(\bR\x06proven\x12)\n" +
 	"\x06groups\x18\x02 \x03(\v2\x11.acm.v1.CopyGroupR\x06groups\x12\x18\n" +
 	"\ahistory\x18\x03 \x03(\tR\ahistory\x12\x18\n" +
 	"\aproblem\x18\x04 \x01(\tR\aproblem\x12\x14\n" +
-	"\x05ahead\x18\x05 \x01(\bR\x05ahead\"\x1f\n" +
+	"\x05ahead\x18\x05 \x01(\bR\x05ahead\x12\x12\n" +
+	"\x04term\x18\x06 \x01(\x03R\x04term\x12\x1a\n" +
+	"\bposition\x18\a \x01(\x03R\bposition\"\x1f\n" +
 	"\tCopyGroup\x12\x12\n" +
 	"\x04pods\x18\x01 \x03(\tR\x04pods\"\x9a\x03\n" +
 	"\x06Reason\x12\x12\n" +

@@ -55,7 +55,11 @@ func (p *Prover) byFacts(s subject) *decision.Copies {
 	}
 	c.History = historyOf(s.member)
 	if c.Ahead {
-		c.History = withTerm(c.History, s.member.Term)
+		c.Term = s.member.Term
+	}
+	// A replica that replays its log after a restart has less than before, and so has one that is seeded from a backup.
+	if s.member.Role == facts.RoleLeader || isTrue(s.member.CaughtUp) {
+		c.Position = s.member.Position
 	}
 	return c
 }

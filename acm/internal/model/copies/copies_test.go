@@ -365,13 +365,22 @@ func TestHistoryThatAnEmptyClusterRepeatsIsNotStated(t *testing.T) {
 	require.Empty(t, f.statements()["db-0"].History)
 }
 
-func TestTermEndsTheHistoryOfALeaderThatIsAhead(t *testing.T) {
+func TestTermOfALeaderThatIsAhead(t *testing.T) {
 	f := replicated("db-0", "db-1")
 	f.members["db-0"].Term = 7
-	require.Empty(t, f.statements()["db-0"].History, "a term alone would pass for the ID of a history")
-	f.members["db-0"].History = []string{"d", "c", "b", "a"}
-	require.Equal(t, []string{"d", "c", "b", "term-7"}, f.statements()["db-0"].History)
-	require.Equal(t, []string{"d", "c", "b", "a"}, f.members["db-0"].History)
+	require.EqualValues(t, 7, f.statements()["db-0"].Term, "also without an ID of its history")
+}
+
+func TestPositionIsStatedOnceAMemberHasCaughtUp(t *testing.T) {
+	f := replicated("db-0", "db-1", "db-2")
+	for name, m := range f.members {
+		m.DirectoryID = name
+		m.Position = 9
+	}
+	f.members["db-2"].CaughtUp = new(false)
+	f.members["db-2"].Lag = new(5.0)
+	all := f.statements()
+	require.Equal(t, []int64{9, 9, 0}, []int64{all["db-0"].Position, all["db-1"].Position, all["db-2"].Position})
 }
 
 func TestAhead(t *testing.T) {

@@ -1,11 +1,9 @@
 package copies
 
 import (
-	"fmt"
 	"slices"
 
 	"assent.dev/assent/acm/internal/model/facts"
-	acmv1 "assent.dev/assent/proto/acm/v1"
 )
 
 // leaders is what the healthy leaders of a snapshot have in common.
@@ -65,13 +63,4 @@ func historyOf(m *facts.Member) []string {
 		return nil
 	}
 	return m.History
-}
-
-// withTerm ends a leader's IDs with its term. By a change of that list, the operator notices that another member has led between two polls.
-func withTerm(history []string, term int64) []string {
-	if term == 0 || len(history) == 0 {
-		return history
-	}
-	kept := history[:min(len(history), acmv1.MaxHistoryIDs-1)]
-	return append(slices.Clip(kept), fmt.Sprint("term-", term))
 }

@@ -44,11 +44,13 @@ type Decision struct {
 
 // Copies is what is known about one member's data. The protocol's message of that name describes the fields.
 type Copies struct {
-	Proven  bool
-	Groups  [][]string
-	History []string
-	Problem string
-	Ahead   bool
+	Proven   bool
+	Groups   [][]string
+	History  []string
+	Problem  string
+	Ahead    bool
+	Term     int64
+	Position int64
 }
 
 // DenialToken returns a hash of the instance's key, the bundle's revision and the overrides in force.

@@ -216,6 +216,7 @@ func completeMember(first, second *Member) *Member {
 	m.NeedsRebuild = cmp.Or(m.NeedsRebuild, second.NeedsRebuild)
 	if len(m.History) == 0 {
 		m.History = second.History
+		m.Position = cmp.Or(m.Position, second.Position)
 	}
 	m.DirectoryID = cmp.Or(m.DirectoryID, second.DirectoryID)
 	m.Unshared = cmp.Or(m.Unshared, second.Unshared)

@@ -136,6 +136,8 @@ type Member struct {
 	KeepsUp bool `json:"-"`
 	// Term is a leader's term, timeline or epoch, which each takeover changes; 0 if the system has none. Only the proof of copies reads it.
 	Term int64 `json:"-"`
+	// Position is how much of History the member has, in the system's own unit; 0 if unknown. Only the proof of copies reads it.
+	Position int64 `json:"-"`
 	// HistoryRepeats is true if members that all start empty may get the same History again. Only the proof of copies reads it.
 	HistoryRepeats bool `json:"-"`
 }

@@ -25,7 +25,9 @@ func copiesOf(c *decision.Copies) *acmv1.Copies {
 	if c == nil {
 		return nil
 	}
-	out := &acmv1.Copies{Proven: c.Proven, Ahead: c.Ahead, Problem: acmv1.OneLine(toValidUTF8(c.Problem), maxCopiesProblem)}
+	out := &acmv1.Copies{
+		Proven: c.Proven, Ahead: c.Ahead, Term: c.Term, Position: c.Position, Problem: acmv1.OneLine(toValidUTF8(c.Problem), maxCopiesProblem),
+	}
 	for _, pods := range c.Groups {
 		out.Groups = append(out.Groups, &acmv1.CopyGroup{Pods: pods})
 	}

@@ -1,6 +1,7 @@
 package galera
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -72,6 +73,7 @@ func setStatus(m *facts.Member, status map[string]string) {
 	m.Healthy = &serves
 	if serves { // a cluster that begins without data gets a new state UUID
 		m.History = []string{status["wsrep_cluster_state_uuid"]}
+		m.Position = int64(*cmp.Or(ask.Number(status["wsrep_last_committed"]), new(0.0)))
 	}
 	m.CaughtUp = new(serves && status["wsrep_local_state_comment"] == synced && !rejectsClients(status))
 	m.Lag = ask.Number(status["wsrep_local_recv_queue"])

@@ -53,6 +53,7 @@ func (g *group) buildFacts(tracker *election.Tracker, podless map[string]client.
 	isSplit := g.isSplit()
 	for pod, s := range g.states {
 		f.Members[pod].DirectoryID = s.UUID
+		f.Members[pod].Position = s.Position().Count()
 		f.Members[pod].Unshared = g.whyUnshared(pod, isSplit)
 	}
 	leader := g.primary

@@ -41,6 +41,11 @@ func ReplicationKind(dir string) collectorapi.Kind {
 func describeServer(r *client.Replication) *replicas.Server {
 	v := r.Variables
 	s := &replicas.Server{ID: v["server_id"], Log: cmp.Or(v["server_uuid"], v["server_id"]), Slack: logSlack, Transactions: r.Transactions}
+	// MySQL has no terms. A primary that has followed another one in between has started its replica threads.
+	s.Term = r.ReplicaStarts
+	if executed, err := client.ParsePosition(r.Transactions); err == nil {
+		s.Position = executed.Count()
+	}
 	for _, log := range r.Logs {
 		s.Ends = append(s.Ends, positionOf(log, "log_name", "file_size"))
 	}

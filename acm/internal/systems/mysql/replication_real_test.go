@@ -65,6 +65,8 @@ func TestRealReplicaOfAnEmptiedPrimary(t *testing.T) {
 	session(1, f.changeSource(c)+", SOURCE_AUTO_POSITION = 1", "START REPLICA")
 	before := c.Until("a replica with the row", pods, func(seen *facts.Facts) bool { return streams(seen) && *seen.Members["db-1"].Lag == 0 })
 	require.Empty(t, before.Members["db-1"].Unshared)
+	require.Positive(t, before.Members["db-1"].Position)
+	require.Equal(t, before.Members["db-0"].Position, before.Members["db-1"].Position)
 
 	c.Kill(0)
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, c.Pod(0))))
@@ -72,6 +74,26 @@ func TestRealReplicaOfAnEmptiedPrimary(t *testing.T) {
 	after := c.Until("a replica of the empty primary", pods, streams)
 	require.Equal(t, "has transactions that its primary db-0 lacks", after.Members["db-1"].Unshared)
 	require.NotEqual(t, before.Members["db-0"].DirectoryID, after.Members["db-0"].DirectoryID)
+}
+
+// Nothing but the count of START REPLICA shows that the primary has followed another server between two polls.
+func TestRealPrimaryThatWasDemoted(t *testing.T) {
+	for _, f := range []flavor{realMySQL(t), realMariaDB(t)} {
+		t.Run(f.name, func(t *testing.T) {
+			c := f.cluster(t, t.TempDir(), quotedPassword)
+			secrets, _ := ct.Login(t, "assent", replicastest.Password)
+			c.Collector = replication(f.name, secrets).Recorder(t)
+			session := f.sessions(t, c)
+			leads := func(seen *facts.Facts) bool { return ct.Leader(seen) == "db-0" }
+
+			c.Start(0)
+			before := c.Until("a primary", c.Pods(0), leads).Members["db-0"]
+			session(0, "INSERT INTO app.t (text) VALUES ('only')")
+			require.Equal(t, before.Term, c.Until("a primary that has written", c.Pods(0), leads).Members["db-0"].Term)
+			session(0, f.changeSource(c), "START REPLICA", "STOP REPLICA", "RESET REPLICA ALL")
+			require.NotEqual(t, before.Term, c.Until("the primary again", c.Pods(0), leads).Members["db-0"].Term)
+		})
+	}
 }
 
 // With GTID_ONLY, a restarted replica has no position until its source writes again.
@@ -98,13 +120,15 @@ func TestRealIdleReplicaWithGTIDOnly(t *testing.T) {
 	c.Until("a restarted replica that has caught up", pods, hasAll)
 }
 
-func TestRealMariaDBReplicationAnswersAsRecorded(t *testing.T) {
-	flavor{
+func TestRealMariaDBReplicationAnswersAsRecorded(t *testing.T) { realMariaDB(t).run(t) }
+
+func realMariaDB(t *testing.T) flavor {
+	return flavor{
 		name: "mariadb", install: append(servers.NotAsRoot(), ct.Need(t, "mariadb-install-db"), "--no-defaults", "--skip-test-db"),
 		server: append(servers.NotAsRoot(), ct.Need(t, "/usr/sbin/mariadbd"), "--no-defaults", "--rpl-semi-sync-slave-enabled=ON"),
 		rights: "SLAVE MONITOR, BINLOG MONITOR, REPLICATION MASTER ADMIN",
 		words:  strings.NewReplacer("REPLICATION SOURCE", "MASTER", "SOURCE_", "MASTER_", "_source_", "_master_"),
-	}.run(t)
+	}
 }
 
 func (f flavor) cluster(t *testing.T, dir, password string) *ct.Cluster {

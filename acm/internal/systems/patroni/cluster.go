@@ -168,6 +168,7 @@ func (k *cluster) buildMember(pod string, a ask.Answer[member]) *facts.Member {
 	}
 	if reported != nil && reported.System != "" {
 		m.History = []string{reported.System}
+		m.Position = int64(*cmp.Or(reported.Log.Written, reported.Log.Replayed, new(0.0)))
 	}
 	if reported != nil && reported.acceptsWrites() && pod != k.leader {
 		m.Unshared = "takes writes without the leader lock"

@@ -58,7 +58,7 @@ func describeServer(s *state) *replicas.Server {
 	// A promoted standby keeps the system identifier, and begins a timeline.
 	log := fmt.Sprint(s.System, "/", s.Timeline)
 	at := replicas.Position{Offset: s.Position}
-	server := &replicas.Server{Name: s.Name, Cluster: s.System, History: []string{s.System}}
+	server := &replicas.Server{Name: s.Name, Cluster: s.System, History: []string{s.System}, Position: s.Position, Term: s.Timeline}
 	for _, row := range s.Senders {
 		server.Links = append(server.Links, linkOf(row))
 	}

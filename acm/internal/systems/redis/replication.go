@@ -72,11 +72,13 @@ func serverOf(r *client.Replication) *replicas.Server {
 	if info["role"] == "master" {
 		s.Log = info["master_replid"]
 		s.Ends = []replicas.Position{parseOffset(info["master_repl_offset"])}
+		s.Position = s.Ends[0].Offset
 		s.Needed = r.MinReplicas
 		s.NeededIsMax = r.MinReplicasIsMax
 		return s
 	}
 	at := parseOffset(info["slave_repl_offset"])
+	s.Position = at.Offset
 	s.Source = &replicas.Source{Host: info["master_host"], Log: info["master_replid"], Received: at, Applied: at, LagInLink: r.IsDragonfly()}
 	switch {
 	case info["loading"] == "1", info["master_sync_in_progress"] == "1":

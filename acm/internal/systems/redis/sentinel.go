@@ -195,6 +195,7 @@ func (g *group) setRoleAndLag(m *facts.Member, t *target) {
 	hasNeverSynced := !s.Master && s.Info["master_link_down_since_seconds"] == "-1"
 	if !hasNeverSynced || s.Volatile || s.LostDir != "" {
 		m.History = historyOf(s.History, s.Info["master_replid2"])
+		m.Position = s.Offset
 	}
 	switch {
 	case t == g.master:

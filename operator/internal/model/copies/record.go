@@ -23,11 +23,13 @@ const maxProofs = 4
 
 // Statement is what the ACM says about one member's data. The message Copies of the protocol describes its fields.
 type Statement struct {
-	Proven  bool
-	Groups  [][]string
-	History []string
-	Problem string
-	Ahead   bool
+	Proven   bool
+	Groups   [][]string
+	History  []string
+	Problem  string
+	Ahead    bool
+	Term     int64
+	Position int64
 }
 
 // Volumes identifies the place of a member's data, and the data in it.
@@ -54,6 +56,8 @@ func (v Volumes) Equal(other Volumes) bool { return v.IsSamePlace(other) && v.Or
 type Holder struct {
 	Pod string `json:"pod"`
 	Volumes
+	// Position is how far the holder was once the proof's member had stopped; 0 if unknown.
+	Position int64 `json:"position,omitempty"`
 }
 
 // Proof says who has the data of some volumes.
@@ -82,7 +86,7 @@ type Record struct {
 	Volumes Volumes `json:"volumes"`
 	// History is the latest ID of their history.
 	History string `json:"history,omitempty"`
-	// Term has all the IDs of a leader that is ahead. A takeover changes them.
+	// Term has the IDs and the term of a leader that is ahead. A takeover changes them.
 	Term string `json:"term,omitempty"`
 	// Run is the result of RunOf when both were last checked. The member counts as a copy only during that run.
 	Run string `json:"run,omitempty"`

@@ -55,7 +55,7 @@ type Write[T any] struct {
 type Plan struct {
 	StatefulPods []Write[v1alpha1.StatefulPod]
 	PVCs         []Write[corev1.PersistentVolumeClaim]
-	// IsPartial is true if the plan only corrects proofs after a gap. They must be stored before any member counts as a copy again.
+	// IsPartial is true if the plan only corrects proofs after a gap or a restore. They must be stored before any member counts as a copy again.
 	IsPartial bool
 	// Wake is the delay until the ACM is asked again.
 	Wake time.Duration
@@ -105,6 +105,11 @@ func Make(in Input) Plan {
 		if writes := p.withoutUnseenHolders(); len(writes) > 0 {
 			return Plan{StatefulPods: writes, IsPartial: true, Wake: fastPoll}
 		}
+	}
+	if plan := p.withoutRestoredProofs(); len(plan.StatefulPods)+len(plan.PVCs) > 0 {
+		plan.IsPartial = true
+		plan.Wake = fastPoll
+		return plan
 	}
 	p.leadMayHaveMoved = leadMayHaveMoved(p.members, in.Statements)
 	for _, m := range p.members {

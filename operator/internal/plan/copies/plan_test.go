@@ -22,7 +22,9 @@ type application struct {
 	histories map[string]string
 	// hidesIDs is true for a system without IDs of its histories, and term is the leader's, if the system has terms.
 	hidesIDs bool
-	term     string
+	term     int64
+	// positions has how far each member is in its history, if the system says.
+	positions map[string]int64
 }
 
 func newApplication() *application { return unpolledApplication().poll() }
@@ -86,11 +88,10 @@ func (a *application) pollUnder(leader string) *application {
 			}
 		}
 		statement := copies.Statement{Proven: len(same) > 0, Groups: [][]string{same}, History: []string{history}, Ahead: name == leader}
-		switch {
-		case a.hidesIDs:
+		statement.Term = a.term
+		statement.Position = a.positions[name]
+		if a.hidesIDs {
 			statement.History = nil
-		case statement.Ahead && a.term != "":
-			statement.History = append(statement.History, a.term)
 		}
 		a.Statements[name] = statement
 	}
@@ -200,6 +201,52 @@ func TestProofWithoutHistoryIDs(t *testing.T) {
 			require.Equal(t, c.want, a.verdictOf(0))
 		})
 	}
+}
+
+// A backup that is restored inside a PVC has the same UID and the same history.
+func TestProofAgainstRestoredBackup(t *testing.T) {
+	returnsAt := func(i int, history string, position int64) func(*application) {
+		return func(a *application) {
+			a.positions[a.StatefulPods[i].Name] = position
+			a.start(i, history).poll()
+		}
+	}
+	for name, c := range map[string]struct {
+		// then happens after db-0 has stopped, and then db-1 and db-2, which were at 100 and 90.
+		then []func(*application)
+		want copies.Verdict
+	}{
+		"both return with their data":       {[]func(*application){returnsAt(1, "first", 100), returnsAt(2, "first", 90)}, copies.Proven},
+		"one returns from a backup":         {[]func(*application){returnsAt(1, "first", 95)}, copies.Unproven},
+		"and the other then copies from it": {[]func(*application){returnsAt(1, "first", 95), returnsAt(2, "first", 500)}, copies.Unproven},
+		"one returns empty":                 {[]func(*application){returnsAt(1, "second", 1), returnsAt(2, "first", 90)}, copies.Proven},
+		"one has not caught up":             {[]func(*application){returnsAt(2, "first", 90), returnsAt(1, "first", 0)}, copies.Proven},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := unpolledApplication()
+			a.positions = map[string]int64{"db-0": 100, "db-1": 100, "db-2": 90}
+			a.poll().stop(0).stop(1, 2)
+			for _, step := range c.then {
+				step(a)
+				if c.want == copies.Unproven {
+					require.Equal(t, c.want, a.verdictOf(0), "after the first write")
+				}
+			}
+			require.Equal(t, c.want, a.poll().verdictOf(0))
+			require.Equal(t, copies.RecordOf(&a.StatefulPods[0]).Present(), copies.OfPVC(&a.PVCs[0]).Present())
+		})
+	}
+	t.Run("writes of the database cost no writes of the operator", func(t *testing.T) {
+		a := unpolledApplication()
+		a.positions = map[string]int64{"db-0": 100, "db-1": 100, "db-2": 90}
+		a.poll().stop(0)
+		for name, s := range a.Statements {
+			s.Position += 50
+			a.Statements[name] = s
+		}
+		require.Empty(t, Make(a.Input).StatefulPods)
+		require.Empty(t, Make(a.Input).PVCs)
+	})
 }
 
 // restart lets a new operator see the application, which has changed since the last poll.
@@ -375,9 +422,9 @@ func TestProofOfFollowerThatMayHaveLed(t *testing.T) {
 	}{
 		"the leader is the same":        {crashes, "db-0", copies.Proven},
 		"the leader has restarted":      {func(a *application) { a.crash(0, 1).start(0, "first") }, "db-0", copies.Unproven},
-		"the leader is in another term": {func(a *application) { a.crash(1).term = "term-3" }, "db-0", copies.Unproven},
+		"the leader is in another term": {func(a *application) { a.crash(1).term = 3 }, "db-0", copies.Unproven},
 		"the term has changed a poll earlier": {func(a *application) {
-			a.term = "term-3"
+			a.term = 3
 			a.pollUnder("db-0").crash(1)
 		}, "db-0", copies.Proven},
 		"another member leads":             {crashes, "db-2", copies.Unproven},

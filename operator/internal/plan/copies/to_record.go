@@ -199,6 +199,7 @@ func (p *planner) passOn(r *copies.Record) {
 		}
 		for n, group := range proof.Groups {
 			proof.Groups[n] = p.withHeirs(group)
+			p.notePositions(proof.Groups[n])
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -82,10 +83,13 @@ func (m *member) hasLedThroughout(s copies.Statement) bool {
 }
 
 func termOf(s copies.Statement) string {
-	if !s.Ahead {
+	switch {
+	case !s.Ahead:
 		return ""
+	case s.Term == 0:
+		return strings.Join(s.History, " ")
 	}
-	return strings.Join(s.History, " ")
+	return fmt.Sprint(strings.Join(s.History, " "), " term-", s.Term)
 }
 
 // noteUnseenLead takes a follower for a leader if it has stopped or fallen silent without an approval while the lead may have moved.

@@ -39,6 +39,8 @@ func (l *topology) buildMembers(p *podless) map[string]*facts.Member {
 		members[pod].Persists = s.Persists
 		members[pod].DiskError = s.DiskError
 		members[pod].History = s.History
+		members[pod].Position = s.Position
+		members[pod].Term = s.Term
 	}
 	return members
 }

@@ -29,8 +29,9 @@ type Server struct {
 	ID, Name string
 	// Cluster identifies the data that the server was copied from, or has initialized. It is empty if the system does not report that.
 	Cluster string
-	// History is as in facts.Member.
-	History []string
+	// History, Position and Term are as in facts.Member.
+	History        []string
+	Position, Term int64
 	// Log names the log that it serves. It is empty for a replica that passes its source's log on unchanged.
 	Log string
 	// Ends are the end positions of the newest files of Log, oldest first.

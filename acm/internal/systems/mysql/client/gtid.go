@@ -104,3 +104,13 @@ func (p Position) Name() string {
 	digest := sha256.Sum256(text)
 	return fmt.Sprintf("%d-%x", count, digest[:4])
 }
+
+// Count returns the number of transactions in the set.
+func (p Position) Count() (n int64) {
+	for _, spans := range p {
+		for _, s := range spans {
+			n += int64(s.last-s.first) + 1
+		}
+	}
+	return n
+}

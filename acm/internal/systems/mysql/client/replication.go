@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
@@ -29,6 +30,8 @@ type Replication struct {
 	Logs     []Row `json:"logs"`
 	// Transactions is gtid_executed, or MariaDB's gtid_current_pos. No recording has it.
 	Transactions string `json:"-"`
+	// ReplicaStarts counts START REPLICA since the server has started. No recording has it.
+	ReplicaStarts int64 `json:"-"`
 }
 
 const (
@@ -47,14 +50,15 @@ func ReadReplication(ctx context.Context, db *sql.DB) (r *Replication, err error
 	for _, query := range []string{
 		`SHOW GLOBAL VARIABLES WHERE Variable_name IN ('server_id', 'server_uuid', 'log_bin', 'read_only') OR (Variable_name = 'offline_mode' AND Value = 'ON')
 			OR Variable_name LIKE 'rpl_semi_sync_%_enabled' OR Variable_name LIKE 'rpl_semi_sync_%_timeout' OR Variable_name LIKE 'rpl_semi_sync_%_count'`,
-		`SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_status'`,
+		`SHOW GLOBAL STATUS WHERE Variable_name LIKE 'Rpl_semi_sync_%_status'
+			OR Variable_name IN ('Com_replica_start', 'Com_slave_start', 'Com_start_slave', 'Com_start_all_slaves')`,
 	} {
 		rows, err := queryRows(ctx, db, []string{"variable_name", "value"}, query)
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range rows {
-			r.Variables[modernNames.Replace(strings.ToLower(row["variable_name"]))] = row["value"]
+			r.addVariable(modernNames.Replace(strings.ToLower(row["variable_name"])), row["value"])
 		}
 	}
 	if r.Variables["server_id"] == "" {
@@ -97,6 +101,15 @@ func ReadReplication(ctx context.Context, db *sql.DB) (r *Replication, err error
 	r.Logs = slices.Clone(r.Logs[max(0, len(r.Logs)-maxLogs):])
 	r.addHosts(ctx, db)
 	return r, bound.Members(len(r.Replicas))
+}
+
+func (r *Replication) addVariable(name, value string) {
+	count, err := strconv.ParseInt(value, 10, 64)
+	if err == nil && strings.HasPrefix(name, "com_") {
+		r.ReplicaStarts += count
+	} else {
+		r.Variables[name] = value
+	}
 }
 
 // addHosts fills in where replicas without report_host connect from. MariaDB does that itself. In MySQL a replica stores its
