@@ -5,12 +5,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/resmap"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
 func TestKustomizeTreatsBothKindsAlike(t *testing.T) {
 	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), "testdata/twins")
 	require.NoError(t, err)
+	requireKindsAlike(t, built)
+}
+
+func requireKindsAlike(t *testing.T, built resmap.ResMap) {
 	field := func(kind, path string) any {
 		for _, r := range built.Resources() {
 			if r.GetKind() == kind {
