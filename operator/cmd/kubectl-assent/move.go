@@ -28,7 +28,7 @@ func (p *plugin) takeOverCommand() *cobra.Command {
 }
 
 func (p *plugin) giveBackCommand() *cobra.Command {
-	return p.moveCommand("give-back", "Turn a LiStatefulSet into a guarded StatefulSet; only swapped pods restart", takeover.GiveBack)
+	return p.moveCommand("give-back", "Turn a LiStatefulSet into a guarded StatefulSet; the policy approves any restart", takeover.GiveBack)
 }
 
 // moveCommand builds take-over or give-back, which differ only in move.

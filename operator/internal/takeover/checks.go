@@ -15,10 +15,26 @@ import (
 )
 
 // report collects what the user is told before a move: refusals, which say what to do instead, and notes on what will change.
-type report struct{ refusals, notes []string }
+type report struct {
+	refusals, notes []string
+	// transient are those refusals that end by themselves when the changes under way end.
+	transient []string
+	// consent is the command that accepts what a StatefulSet cannot keep.
+	consent string
+}
 
 func (r *report) addRefusal(format string, args ...any) {
 	r.refusals = append(r.refusals, fmt.Sprintf(format, args...))
+}
+
+func (r *report) addTransientRefusal(format string, args ...any) {
+	r.addRefusal(format, args...)
+	r.transient = append(r.transient, fmt.Sprintf(format, args...))
+}
+
+// lastingRefusals returns the refusals that only a person can end.
+func (r *report) lastingRefusals() []string {
+	return slices.DeleteFunc(slices.Clone(r.refusals), func(text string) bool { return slices.Contains(r.transient, text) })
 }
 
 func (r *report) addNote(format string, args ...any) {
@@ -42,7 +58,7 @@ func checkOldOwner(v *view, old client.Object, r *report) {
 	}
 	for i := range v.operations.Items {
 		if o := &v.operations.Items[i]; !o.Ended() {
-			r.addRefusal("Operation %s has not ended; wait for it, or undo what caused it (kubectl get op says what it waits for)", o.Name)
+			r.addTransientRefusal("Operation %s has not ended; wait for it, or undo what caused it (kubectl get op says what it waits for)", o.Name)
 		}
 	}
 	for _, a := range autoscalersOf(v) {
@@ -115,7 +131,7 @@ func checkPod(v *view, name, pvcSuffix string, controller client.Object, pvcs []
 	pod := findByName(v.pods.Items, name)
 	switch {
 	case pod == nil || pod.DeletionTimestamp != nil || podstate.Terminal(pod):
-		r.addRefusal("pod %s is missing or terminating; wait until it is back, or lower replicas", name)
+		r.addTransientRefusal("pod %s is missing or terminating; wait until it is back, or lower replicas", name)
 		return nil
 	case !metav1.IsControlledBy(pod, controller):
 		r.addRefusal("pod %s does not belong to %s; delete the pod if nobody needs it", name, kindAndName(controller))

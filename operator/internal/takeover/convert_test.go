@@ -69,7 +69,7 @@ func withSet() *view {
 metadata: {name: db, uid: u}
 spec: {policy: etcd, replicas: 2, serviceName: peers, volumeClaimTemplates: [{name: data}], template: {spec: {containers: [{name: main}]}}}
 status: {updateRevision: r1-without-restart-mark}`)
-	add(&v.indexes.Items, "spec: {indices: [{index: 1, revision: r1}, {index: 2, revision: r1}]}")
+	add(&v.indexes.Items, "spec: {indices: [{index: 1, presence: Present, revision: r1}, {index: 2, presence: Present, revision: r1}]}")
 	add(&v.statefulPods.Items, "{metadata: {name: db-1, uid: u}, spec: {index: 1}}")
 	add(&v.statefulPods.Items, "{metadata: {name: db-2, uid: u}, spec: {index: 2}}")
 	return v
@@ -195,7 +195,6 @@ func TestGiveBackRefuses(t *testing.T) {
 	with := func(text string) func(*view) { return func(v *view) { edit(v.set, text) } }
 	requireRefusals(t, giveBack{}, withSet, map[string]func(*view){
 		"spec.deletionProtection": with("spec: {deletionProtection: true}"),
-		"spec.canaries":           with("spec: {canaries: [{name: a}]}"),
 		"spec.revision":           with("spec: {revision: r1}"),
 		"spec.restore":            with("spec: {restore: RequireApproval}"),
 		"spec.retention.reuse":    with("spec: {retention: {reuse: false}}"),
@@ -204,11 +203,10 @@ func TestGiveBackRefuses(t *testing.T) {
 		"last edit":               with("metadata: {generation: 2}"),
 		"uses the label assent.dev/incarnation": with(
 			`spec: {template: {spec: {containers: [{env: [{valueFrom: {fieldRef: {fieldPath: "metadata.labels['assent.dev/incarnation']"}}}]}]}}}`),
-		"db-3 comes after a gap":     func(v *view) { edit(&v.statefulPods.Items[1], "{metadata: {name: db-3}, spec: {index: 3}}") },
+		"db-2 is being scaled in":    func(v *view) { v.indexes.Items[0].Spec.Indices[1].Presence = v1alpha1.Absent },
 		"db-1 runs another template": func(v *view) { v.pods.Items[0].Labels[v1alpha1.LabelRevision] = "r0" },
 		"would not match":            func(v *view) { v.pods.Items[0].Labels[labelName] = "other" },
 		"known under Service db":     func(v *view) { v.pods.Items[0].Spec.Subdomain = "db" },
-		"readiness gate":             func(v *view) { add(&v.pods.Items[0].Spec.ReadinessGates, "conditionType: assent.dev/in-service") },
 		"would adopt it":             func(v *view) { add(&v.pods.Items, "metadata: {name: db-7, labels: {"+labelName+": db}}") },
 	})
 }

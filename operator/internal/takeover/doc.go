@@ -6,7 +6,7 @@
 //  2. Delete the old owner, on condition that it is still as it was converted. The pods stay.
 //  3. Hand pods and PVCs to the new owner, as the journal says. Release the evictions, and delete the journal.
 //
-// Before that, give-back renames the pods that a swap has named, with their PVCs: see rename.go.
+// Before that, give-back restarts each pod that a StatefulSet would not have created so: see restart.go and rename.go.
 //
 // Each write follows from a fresh read of the cluster. So a run that was killed is resumed by the next one.
 package takeover

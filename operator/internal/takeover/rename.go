@@ -3,7 +3,6 @@ package takeover
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,9 +19,6 @@ import (
 //  2. The operator deletes the Pod once the policy approves. The finalizer keeps the operator from recreating it.
 //  3. Bind the PV to the new PVC, and create the StatefulPod db-1.
 //  4. Delete the old StatefulPod and PVC, and remove the finalizer last. Until then the Pod records what is left to do.
-
-// restartPrefix begins the id of each restart that renames a pod.
-const restartPrefix = commandGiveBack + "-"
 
 // originalName returns the name that a StatefulSet gives to the pod of the StatefulPod's index.
 func originalName(v *view, s *v1alpha1.StatefulPod) string {
@@ -54,18 +50,8 @@ func checkRename(v *view, s *v1alpha1.StatefulPod, r *report) {
 	}
 }
 
-// beginRename returns the next step towards the restart of the first swapped pod, or the zero step if there is none.
-// The set must have passed the checks.
-func beginRename(v *view) step {
-	swapped := swappedPods(v)
-	if len(swapped) == 0 {
-		return step{}
-	}
-	return requestRestart(v, swapped[0], findByName(v.pods.Items, swapped[0].Name))
-}
-
-// requestRestart prepares all that could fail once the pod is down, and then asks for its restart.
-func requestRestart(v *view, s *v1alpha1.StatefulPod, pod *corev1.Pod) step {
+// requestRename prepares all that could fail once the pod is down, and then asks for its restart.
+func requestRename(v *view, s *v1alpha1.StatefulPod, pod *corev1.Pod) step {
 	if next := createRenamedPVCs(v, s); !next.isZero() {
 		return next
 	}
@@ -73,33 +59,14 @@ func requestRestart(v *view, s *v1alpha1.StatefulPod, pod *corev1.Pod) step {
 	if !hasFinalizer(pod) {
 		writes = patchWrites(pod, func(p *corev1.Pod) { p.Finalizers = append(p.Finalizers, finalizer) })
 	}
-	writes = append(writes, patchWrites(v.set, func(set *v1alpha1.LiStatefulSet) {
-		set.Spec.Restart = &v1alpha1.Restart{ID: restartID(pod), Indices: []int32{s.Spec.Index}}
-	})...)
-	if len(writes) > 0 {
-		return step{writes: writes}
-	}
-	return step{waitsFor: fmt.Sprintf("the policy to approve the restart of %s (see kubectl assent why %[1]s)", s.Name)}
+	next := restartStep(v, s, pod)
+	next.writes = append(writes, next.writes...)
+	return next
 }
 
-// restartID is the same in each run, and differs for each Pod. So no run restarts a Pod twice.
-func restartID(pod *corev1.Pod) string { return restartPrefix + string(pod.UID) }
-
-// ownRestart returns the set's spec.restart if this command has written it, or else nil.
-func ownRestart(v *view) *v1alpha1.Restart {
-	if v.set == nil || v.set.DeletionTimestamp != nil {
-		return nil
-	}
-	r := v.set.Spec.Restart
-	if r == nil || !strings.HasPrefix(r.ID, restartPrefix) || len(r.Indices) != 1 {
-		return nil
-	}
-	return r
-}
-
-// continueRename returns the next step of a rename whose restart was requested, or the zero step if there is none.
+// continueRestart returns the next step of a restart that was requested, or the zero step if there is none.
 // It runs before the checks, because no refusal may leave a pod stopped.
-func continueRename(v *view) step {
+func continueRestart(v *view) step {
 	for i := range v.pods.Items {
 		if pod := &v.pods.Items[i]; hasFinalizer(pod) && pod.DeletionTimestamp != nil {
 			return replaceStoppedPod(v, pod)
@@ -117,7 +84,10 @@ func continueRename(v *view) step {
 	canRequest := pod != nil && pod.DeletionTimestamp == nil && canBeRenamed(v, s)
 	// If somebody removes the finalizer too early, the operator recreates a Pod whose PVC has lost its PV.
 	if canRequest && (restartID(pod) == restart.ID || slices.ContainsFunc(pvcRenames(v, s), pvcRename.isDone)) {
-		return requestRestart(v, s, pod)
+		return requestRename(v, s, pod)
+	}
+	if isGated(v, s) && pod.DeletionTimestamp == nil && restartID(pod) == restart.ID {
+		return restartStep(v, s, pod)
 	}
 	isOpen := func(o v1alpha1.Operation) bool { return o.Spec.Target.Restart == restart.ID && !o.Ended() }
 	if pod == nil || !s.Status.Available || slices.ContainsFunc(v.operations.Items, isOpen) {

@@ -123,9 +123,9 @@ func (c *swappedSet) runUntil(done func() bool) (waitsFor string) {
 	const patience = 3
 	for idle := 0; idle < patience && !done(); idle++ {
 		v := c.view()
-		s := continueRename(v)
+		s := continueRestart(v)
 		if s.isZero() {
-			s = beginRename(v)
+			s = beginRestart(v)
 		}
 		waitsFor = s.waitsFor
 		for _, w := range s.writes {
@@ -246,7 +246,6 @@ func TestCheckRename(t *testing.T) {
 	for _, want := range []string{"db-2-i1 restarts as db-2", "hostname db-2-i1 becomes db-2", "keeps its data as data-db-2-old-u", "pod db-3 will not get it"} {
 		require.Contains(t, notes, want)
 	}
-	require.NotContains(t, notes, "No pod restarts")
 	requireRefusals(t, giveBack{}, withSwappedPod, map[string]func(*view){
 		"data-db-2-i1 has no volume yet": func(v *view) { v.pvcs.Items[2].Spec.VolumeName = "" },
 		"pod backup uses PVC data-db-2,": func(v *view) {

@@ -71,8 +71,8 @@ type move struct {
 	direction
 	// begun is true while the cluster may have a journal. An error then tells the user to run the command again.
 	begun bool
-	// renames is true once this run has worked on a rename, for which the user has the rights.
-	renames  bool
+	// restarts is true once this run has worked on a restart. The user then has the rights for each rename.
+	restarts bool
 	waitsFor string
 	printed  map[string]bool
 }
@@ -87,7 +87,7 @@ func runMove(ctx context.Context, o Options, d direction) error {
 	if err != nil && ctx.Err() != nil && m.waitsFor != "" {
 		err = fmt.Errorf("stopped waiting for %s: %w", m.waitsFor, err)
 	}
-	if err != nil && m.renames {
+	if err != nil && m.restarts {
 		err = errors.Join(err, m.withdrawRename(ctx))
 	}
 	if err != nil && m.begun {
@@ -102,8 +102,8 @@ func (m *move) runNextStep(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if s := continueRename(v); !s.isZero() && m.commandName() == commandGiveBack && !m.DryRun {
-		return false, m.runRenameStep(ctx, v, s)
+	if s := continueRestart(v); !s.isZero() && m.commandName() == commandGiveBack && !m.DryRun {
+		return false, m.runRestartStep(ctx, v, s)
 	}
 	from, to := m.oldAndNewOwner(v)
 	fromKind, toKind := m.ownerKinds()
@@ -144,9 +144,20 @@ func (m *move) beginMove(ctx context.Context, v *view) (bool, error) {
 			return false, m.printOnce("Waiting for " + m.waitsFor + ".")
 		}
 	}
+	// give-back causes such changes itself, and may have been interrupted since.
+	if m.commandName() == commandGiveBack && !m.DryRun && len(r.transient) > 0 {
+		r.refusals = r.lastingRefusals()
+		if len(r.refusals) == 0 {
+			m.waitsFor = "the set's changes to end: " + r.transient[0]
+			return false, errors.Join(m.printOnce("Waiting for the set's changes to end (see kubectl assent why "+m.Name+")."), m.rollBack(ctx, v))
+		}
+	}
 	if len(r.refusals) > 0 {
 		m.begun = false
 		refusal := fmt.Errorf("%s of %s is refused, and nothing is changed:\n  - %s", m.commandName(), m.Name, strings.Join(r.refusals, "\n  - "))
+		if r.consent != "" {
+			refusal = fmt.Errorf("%w\nTo accept that, run this command, and then give-back again:\n  %s", refusal, r.consent)
+		}
 		return false, errors.Join(refusal, m.rollBack(ctx, v))
 	}
 	if err := m.printOnce(r.notes...); err != nil {
@@ -158,8 +169,8 @@ func (m *move) beginMove(ctx context.Context, v *view) (bool, error) {
 		}
 		return true, errors.Join(m.printOnce("Dry run: nothing is changed."), printManifests(m.Out, v, j.newOwner()))
 	}
-	if s := beginRename(v); !s.isZero() {
-		return false, m.runRenameStep(ctx, v, s)
+	if s := beginRestart(v); !s.isZero() {
+		return false, m.runRestartStep(ctx, v, s)
 	}
 	writes, err := j.storeWrites(v)
 	if err != nil {
@@ -169,14 +180,14 @@ func (m *move) beginMove(ctx context.Context, v *view) (bool, error) {
 	return false, m.applyWrites(ctx, slices.Concat(writes, holdEvictions(v), []write{m.deleteOldOwner(v)}))
 }
 
-// runRenameStep does a step of a rename. Before the first one, it checks the rights that only a rename needs.
-func (m *move) runRenameStep(ctx context.Context, v *view, s step) error {
-	if !m.renames {
+// runRestartStep does a step towards a restart. Before the first one, it checks the rights that only a rename needs.
+func (m *move) runRestartStep(ctx context.Context, v *view, s step) error {
+	if !m.restarts {
 		if err := m.checkRights(ctx, rightsToRename(v)); err != nil {
 			return err
 		}
 	}
-	m.renames = true
+	m.restarts = true
 	m.begun = true
 	return m.runStep(ctx, s)
 }

@@ -27,9 +27,7 @@ func portableTemplate(v *view, r *report) (listatefulset.Template, error) {
 	raw := v.set.Spec.Template.Raw
 	if name := v.set.Spec.Revision; name != "" {
 		revision := findByName(v.revisions.Items, name)
-		if revision == nil {
-			r.addRefusal("spec.revision: there is no Revision %s; remove the field", name)
-		} else {
+		if revision != nil { // checkConsents reports a missing one
 			r.addNote("The StatefulSet gets the template of Revision %s, which the pods run, and not spec.template.", name)
 			raw = revision.Spec.Template.Raw
 		}

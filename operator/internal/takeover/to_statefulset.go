@@ -16,7 +16,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
-	"assent.dev/assent/operator/internal/model/podstate"
 	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plan/guard"
 	"assent.dev/assent/operator/internal/plan/listatefulset"
@@ -26,9 +25,7 @@ import (
 func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	set := v.set
 	r.addNote("LiStatefulSet %s becomes a StatefulSet, guarded by policy %s. Its pods and PVCs get new labels and owners.", v.name, set.Spec.Policy)
-	if len(swappedPods(v)) == 0 && ownRestart(v) == nil {
-		r.addNote("No pod restarts.")
-	}
+	r.addNote("No pod restarts, unless it is named below.")
 	template, err := portableTemplate(v, r)
 	if err != nil {
 		return nil, err
@@ -42,7 +39,8 @@ func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	next := toStatefulSet(v, template, original, r)
 	keepVariables(set, template, &next.Spec.Template.Spec, original, r)
 	checkOldOwner(v, set, r)
-	checkSet(set, template, r)
+	checkConsents(v, template, r)
+	noteRestarts(v, r)
 	checkSetPods(v, next, r)
 	noteScaledInPVCs(v, r)
 	j := &journal{Command: commandGiveBack, From: set.UID, StatefulSet: next}
@@ -163,41 +161,27 @@ func keepVariables(set *v1alpha1.LiStatefulSet, t listatefulset.Template, spec *
 	}
 }
 
-// checkSet adds a refusal for each feature of the set that a StatefulSet lacks.
-func checkSet(set *v1alpha1.LiStatefulSet, t listatefulset.Template, r *report) {
-	s := &set.Spec
-	for _, c := range []struct {
-		applies bool
-		text    string
-	}{
-		{s.DeletionProtection, "spec.deletionProtection: a StatefulSet has none; set it to false"},
-		{len(s.Canaries) > 0, "spec.canaries: a StatefulSet has one template; promote or remove the canaries"},
-		{s.Restore == v1alpha1.RestoreRequireApproval, "spec.restore: a StatefulSet recreates a lost pod without an approval; remove the field if that is safe"},
-		{!set.ReusesClaims(), "spec.retention.reuse: a StatefulSet reuses old PVCs; remove the field if that is safe"},
-		{t.Decoded.Spec.Hostname != "", "spec.template.spec.hostname: a StatefulSet overwrites it; remove the field"},
-		{set.Status.ObservedGeneration != set.Generation, "the operator has not observed the set's last edit; check that it runs, and wait"},
-	} {
-		if c.applies {
-			r.addRefusal("%s", c.text)
-		}
-	}
-}
-
-// checkSetPods refuses the move unless the set has exactly the pods that the StatefulSet would have created.
+// checkSetPods refuses the move until the set has exactly the pods that it wants.
 func checkSetPods(v *view, next *appsv1.StatefulSet, r *report) {
 	set := v.set
-	count := workload.Replicas(v.set)
-	wanted := podNames(v.name, lowestIndex(v), count)
-	if n := len(v.statefulPods.Items); n != int(count) {
-		r.addRefusal("it has %d pods and wants %d; wait until it is Stable", n, count)
+	if set.Status.ObservedGeneration != set.Generation {
+		r.addTransientRefusal("the operator has not observed the set's last edit; check that it runs, and wait")
+	}
+	if n, count := len(v.statefulPods.Items), workload.Replicas(set); n != int(count) {
+		r.addTransientRefusal("it has %d pods and wants %d; wait until it is Stable", n, count)
 	}
 	for _, s := range v.statefulPods.Items {
-		if !slices.Contains(wanted, originalName(v, &s)) {
-			r.addRefusal("pod %s comes after a gap in the indices, or is being scaled in; empty spec.reservedIndices and spec.scaleIn.indices, and wait", s.Name)
+		if desiredIndex(v, s.Spec.Index).Presence != v1alpha1.Present {
+			r.addTransientRefusal("pod %s is being scaled in; wait until it is gone", s.Name)
 			continue
 		}
-		if pod := checkPod(v, s.Name, cmp.Or(s.Spec.ClaimsFrom, s.Name), &s, set.Spec.VolumeClaimTemplates, r); pod != nil {
-			checkSetPod(pod, desiredRevision(v, s.Spec.Index), next, r)
+		pod := checkPod(v, s.Name, cmp.Or(s.Spec.ClaimsFrom, s.Name), &s, set.Spec.VolumeClaimTemplates, r)
+		switch {
+		case pod == nil:
+		case isOutdated(v, &s):
+			r.addTransientRefusal("pod %s runs another template; let the rollout finish, or undo it", pod.Name)
+		case !runsCanary(v, &s):
+			checkSetPod(pod, next, r)
 		}
 		if s.Spec.Incarnation > 0 {
 			checkRename(v, &s, r)
@@ -211,32 +195,33 @@ func checkSetPods(v *view, next *appsv1.StatefulSet, r *report) {
 	}
 }
 
-// desiredRevision returns the index's Revision in the PodIndex. It may differ from status.updateRevision: a pod keeps its Revision if the
-// template only lost a restart mark.
-func desiredRevision(v *view, index int32) string {
+// desiredIndex returns the index's entry in the PodIndex. Its Revision may differ from status.updateRevision: a pod keeps its Revision if
+// the template only lost a restart mark.
+func desiredIndex(v *view, index int32) v1alpha1.StagedIndex {
 	for _, block := range v.indexes.Items {
 		for _, e := range block.Spec.Indices {
 			if e.Index == index {
-				return e.Revision
+				return e
 			}
 		}
 	}
-	return ""
+	return v1alpha1.StagedIndex{}
 }
 
-func checkSetPod(pod *corev1.Pod, revision string, next *appsv1.StatefulSet, r *report) {
-	if pod.Labels[v1alpha1.LabelRevision] != revision {
-		r.addRefusal("pod %s runs another template; let the rollout finish, or undo it", pod.Name)
-	} else if !selectorMatches(next.Spec.Selector, mergeMaps(next.Spec.Template.Labels, pod.Labels)) {
+// isOutdated reports whether a rollout has yet to reach the Pod.
+func isOutdated(v *view, s *v1alpha1.StatefulPod) bool {
+	pod := findByName(v.pods.Items, s.Name)
+	e := desiredIndex(v, s.Spec.Index)
+	return pod != nil && e.Presence == v1alpha1.Present && pod.Labels[v1alpha1.LabelRevision] != e.Revision
+}
+
+func checkSetPod(pod *corev1.Pod, next *appsv1.StatefulSet, r *report) {
+	if !selectorMatches(next.Spec.Selector, mergeMaps(next.Spec.Template.Labels, pod.Labels)) {
 		r.addRefusal("pod %s would not match the selector %s; give it the template's labels again", pod.Name, metav1.FormatLabelSelector(next.Spec.Selector))
 	}
 	if subdomain := pod.Spec.Subdomain; subdomain != "" && next.Spec.ServiceName != "" && subdomain != next.Spec.ServiceName {
 		r.addRefusal("pod %s is known under Service %s, and would come back under %s; remove spec.template.spec.subdomain",
 			pod.Name, subdomain, next.Spec.ServiceName)
-	}
-	if podstate.Gated(pod) {
-		r.addRefusal("pod %s has the readiness gate %s, which no controller would set; remove spec.trafficDrain, then restart the pods with spec.restart",
-			pod.Name, v1alpha1.GateInService)
 	}
 }
 
@@ -255,7 +240,7 @@ func noteLostFields(set *v1alpha1.LiStatefulSet, next *appsv1.StatefulSet, r *re
 	if err != nil {
 		return err
 	}
-	rewritten := []string{"template", "volumeClaimTemplates", "retention", "ordinals", "clientService", "restart", "revision"}
+	rewritten := []string{"template", "volumeClaimTemplates", "retention", "ordinals", "clientService", "restart", "revision", "reservedIndices"}
 	for _, field := range slices.Sorted(maps.Keys(have)) {
 		if !reflect.DeepEqual(have[field], kept[field]) && !slices.Contains(rewritten, field) {
 			r.addNote("spec.%s is dropped: a StatefulSet has nothing like it.", field)

@@ -13,6 +13,7 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -63,6 +64,8 @@ func TestTakeOverAndGiveBack(t *testing.T) {
 		"as the manual says":                  (*mover).followsTheManual,
 		"guarded with a crash at every write": (*mover).movesAGuardedSet,
 		"a set that never was a StatefulSet":  (*mover).givesBackASetWithServices,
+		"a canary and a traffic drain":        (*mover).givesBackACanary,
+		"a gap and a hostname":                (*mover).givesBackAGap,
 		"what others do meanwhile":            (*mover).isDisturbed,
 		"a pod that is not ready":             (*mover).takesOverAnUnreadyPod,
 	})
@@ -187,6 +190,64 @@ func (m *mover) givesBackASetWithServices() {
 		require.Subset(m, m.statefulSet().Spec.Template.Labels, s.Spec.Selector)
 	}
 	require.Equal(m, "ASSENT_INDEX", m.pod("db-0").Spec.Containers[0].Env[0].Name)
+}
+
+// consents runs the command that ends the refusal of give-back.
+func (m *mover) consents(reasons ...string) {
+	m.Helper()
+	generation := m.set().Generation
+	_, said, err := m.try("kubectl-assent give-back db")
+	require.Error(m, err, said)
+	require.Equal(m, generation, m.set().Generation, "a refusal changes nothing")
+	for _, reason := range reasons {
+		require.Contains(m, said, reason)
+	}
+	_, command, found := strings.Cut(said, "and then give-back again:")
+	require.True(m, found, said)
+	m.run(command)
+}
+
+func (m *mover) givesBackACanary() {
+	m.create(&v1alpha1.LiStatefulSet{}, movedSet+`  trafficDrain: {}
+  deletionProtection: true
+  restore: RequireApproval
+  paused: Rollout
+  canaries: [{name: next, indices: [1], patch: 'spec: {containers: [{name: main, image: "db:2"}]}'}]
+`)
+	wait.For(m, "both pods are available", func() bool { return m.set().Status.AvailableReplicas == 2 })
+	require.Equal(m, "db:2", m.pod("db-1").Spec.Containers[0].Image)
+	before := m.uids()
+	m.consents("spec.deletionProtection", "spec.restore", "spec.paused")
+	for runs := 0; !m.oneWrite("give-back db"); runs++ {
+		require.Less(m, runs, 100)
+	}
+	m.requireController("StatefulSet")
+	m.stable()
+	for _, name := range []string{"db-0", "db-1"} {
+		require.Equal(m, "db:1", m.pod(name).Spec.Containers[0].Image)
+		require.Empty(m, m.pod(name).Spec.ReadinessGates)
+		require.Equal(m, before["data-"+name], m.uids()["data-"+name])
+	}
+}
+
+// The set has db-1 and db-3.
+func (m *mover) givesBackAGap() {
+	m.addVolume(2)
+	m.addVolume(3)
+	m.create(&v1alpha1.LiStatefulSet{}, strings.Replace(movedSet, "replicas: 2", "replicas: 3", 1)+"      hostname: shared\n  reservedIndices: [0]\n")
+	wait.For(m, "three pods are available", func() bool { return m.set().Status.AvailableReplicas == 3 })
+	pvcs := "kubectl get pvc -o jsonpath='{.items[*].metadata.uid}'"
+	before := m.run(pvcs)
+	m.run(`kubectl patch lss db --type merge -p '{"spec":{"replicas":2,"scaleIn":{"indices":[2]}}}'`)
+	m.stable()
+	m.consents("grow from 2 to 3 pods", "spec.template.spec.hostname")
+	m.run("kubectl-assent give-back db")
+	for _, name := range []string{"db-1", "db-2", "db-3"} {
+		require.True(m, metav1.IsControlledBy(m.pod(name), m.statefulSet()), name)
+		require.Equal(m, name, m.pod(name).Spec.Hostname)
+	}
+	require.EqualValues(m, 3, m.statefulSet().Status.UpdatedReplicas)
+	require.Equal(m, before, m.run(pvcs))
 }
 
 func (m *mover) isDisturbed() {

@@ -57,10 +57,8 @@ func newMover(t *testing.T, cp *controlplane.ControlPlane, admin client.Client, 
 	m := &mover{T: t, admin: admin, ns: live.Namespace(t, admin), dir: t.TempDir(), path: path}
 	m.create(&rbacv1.Role{}, takeOverManual(t, "yaml")[0])
 	m.create(&rbacv1.RoleBinding{}, `{metadata: {name: mover}, roleRef: {kind: Role, name: assent-take-over}, subjects: [{kind: User, name: mover}]}`)
-	for i := range 2 {
-		m.create(&corev1.PersistentVolume{}, fmt.Sprintf(`{metadata: {name: %s-%d}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi},
-  hostPath: {path: /nowhere}, storageClassName: moved, claimRef: {namespace: %[1]s, name: data-db-%[2]d}}}`, m.ns, i))
-	}
+	m.addVolume(0)
+	m.addVolume(1)
 	config := cp.Config()
 	config.Impersonate.UserName = "mover"
 	host, err := url.Parse(config.Host)
@@ -74,6 +72,12 @@ func newMover(t *testing.T, cp *controlplane.ControlPlane, admin client.Client, 
 		"contexts: [{name: c, context: {cluster: c, namespace: %s}}]\n", server.URL, m.ns))
 	wait.For(m, "a service account", func() bool { return m.get("default", &corev1.ServiceAccount{}) })
 	return m
+}
+
+// addVolume creates the PV for the pod of that index.
+func (m *mover) addVolume(index int) {
+	m.create(&corev1.PersistentVolume{}, fmt.Sprintf(`{metadata: {name: %s-%d}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi},
+  hostPath: {path: /nowhere}, storageClassName: moved, claimRef: {namespace: %[1]s, name: data-db-%[2]d}}}`, m.ns, index))
 }
 
 func (m *mover) connection(apiServer http.Handler) http.HandlerFunc {

@@ -72,10 +72,20 @@ func (r *Run) giveBackPastRule(ctx context.Context) error {
 }
 
 // GiveBackWithParameters gives Etcd back, whose template reads approval parameters. Its members must restart without them.
+// Only the member of a canary may restart in the give-back itself.
 func (r *Run) GiveBackWithParameters(ctx context.Context) error {
-	if err := errors.Join(r.writesOn(ctx), r.runPlugin(ctx, "give-back", r.app.Name), r.checkStops(0, "")); err != nil {
+	addCanary := func(set *v1alpha1.LiStatefulSet) error {
+		set.Spec.Canaries = []v1alpha1.Canary{{Name: "next", Indices: []int32{1}, Patch: "spec: {containers: [{name: etcd, env: [{name: CANARY, value: next}]}]}"}}
+		return nil
+	}
+	if err := errors.Join(r.writesOn(ctx), r.edit(ctx, addCanary), r.whole(ctx), r.checkStops(1, "etcd-1")); err != nil {
 		return err
 	}
+	r.rec.Chapter()
+	if err := errors.Join(r.runPlugin(ctx, "give-back", r.app.Name), r.checkStops(1, "etcd-1")); err != nil {
+		return err
+	}
+	r.rec.Chapter()
 	if err := r.settles(ctx, "set env statefulset etcd ROUND=1", "rollout status statefulset etcd --timeout=3m"); err != nil {
 		return err
 	}

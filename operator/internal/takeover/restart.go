@@ -1,0 +1,102 @@
+package takeover
+
+import (
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/podstate"
+)
+
+// A StatefulSet has one template and one name for each index, and sets no readiness gate. give-back restarts each pod that differs
+// while the set still runs. So the policy approves each restart, and the pod keeps its PVs.
+
+// restartPrefix begins the id of each restart that give-back requests.
+const restartPrefix = commandGiveBack + "-"
+
+// runsCanary reports whether the pod belongs to a canary whose template is not the set's.
+func runsCanary(v *view, s *v1alpha1.StatefulPod) bool {
+	e := desiredIndex(v, s.Spec.Index)
+	return e.Canary != "" && e.Revision != v.set.Status.UpdateRevision
+}
+
+// isGated reports whether the Pod has the readiness gate of spec.trafficDrain.
+func isGated(v *view, s *v1alpha1.StatefulPod) bool {
+	pod := findByName(v.pods.Items, s.Name)
+	return pod != nil && podstate.Gated(pod)
+}
+
+// findPod returns the first StatefulPod that matches, or nil.
+func findPod(v *view, matches func(*view, *v1alpha1.StatefulPod) bool) *v1alpha1.StatefulPod {
+	for i := range v.statefulPods.Items {
+		if s := &v.statefulPods.Items[i]; matches(v, s) {
+			return s
+		}
+	}
+	return nil
+}
+
+// noteRestarts names the pods that restart under their present names.
+func noteRestarts(v *view, r *report) {
+	for _, s := range v.statefulPods.Items {
+		switch {
+		case runsCanary(v, &s):
+			r.addNote("Pod %s leaves the canary %s, and restarts with the set's template and its data, once the policy approves.",
+				s.Name, desiredIndex(v, s.Spec.Index).Canary)
+		case isGated(v, &s):
+			r.addNote("Pod %s restarts with its data and without the readiness gate of spec.trafficDrain, once the policy approves.", s.Name)
+		}
+	}
+}
+
+// beginRestart returns the next step towards a restart, or the zero step if no pod needs one. The set must have passed the checks.
+// Gates come last, because every other restart removes the pod's gate too.
+func beginRestart(v *view) step {
+	if v.set == nil {
+		return step{}
+	}
+	canary := findPod(v, runsCanary)
+	swapped := swappedPods(v)
+	gated := findPod(v, isGated)
+	if canary == nil && len(swapped) == 0 && gated == nil {
+		return step{}
+	}
+	dropFields := patchWrites(v.set, func(set *v1alpha1.LiStatefulSet) {
+		set.Spec.Canaries = nil
+		set.Spec.TrafficDrain = nil
+	})
+	switch {
+	case len(dropFields) > 0:
+		return step{writes: dropFields}
+	case canary != nil:
+		return step{waitsFor: "the operator to take " + canary.Name + " out of its canary"}
+	case len(swapped) > 0:
+		return requestRename(v, swapped[0], findByName(v.pods.Items, swapped[0].Name))
+	}
+	return restartStep(v, gated, findByName(v.pods.Items, gated.Name))
+}
+
+// restartStep writes spec.restart for one pod, and waits for the approval.
+func restartStep(v *view, s *v1alpha1.StatefulPod, pod *corev1.Pod) step {
+	writes := patchWrites(v.set, func(set *v1alpha1.LiStatefulSet) {
+		set.Spec.Restart = &v1alpha1.Restart{ID: restartID(pod), Indices: []int32{s.Spec.Index}}
+	})
+	return step{writes: writes, waitsFor: fmt.Sprintf("the policy to approve the restart of %s (see kubectl assent why %[1]s)", s.Name)}
+}
+
+// restartID is the same in each run, and differs for each Pod. So no run restarts a Pod twice.
+func restartID(pod *corev1.Pod) string { return restartPrefix + string(pod.UID) }
+
+// ownRestart returns the set's spec.restart if this command has written it, or else nil.
+func ownRestart(v *view) *v1alpha1.Restart {
+	if v.set == nil || v.set.DeletionTimestamp != nil {
+		return nil
+	}
+	r := v.set.Spec.Restart
+	if r == nil || !strings.HasPrefix(r.ID, restartPrefix) || len(r.Indices) != 1 {
+		return nil
+	}
+	return r
+}
