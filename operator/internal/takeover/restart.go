@@ -38,6 +38,12 @@ func findPod(v *view, matches func(*view, *v1alpha1.StatefulPod) bool) *v1alpha1
 	return nil
 }
 
+// canRemoveCanaries reports whether canaries have to go. That waits for no rollout, since the rollout of a broken canary never ends.
+func canRemoveCanaries(v *view) bool {
+	isObserved := v.set.Status.ObservedGeneration == v.set.Generation
+	return isObserved && len(v.set.Spec.Canaries) > 0 && findPod(v, runsCanary) != nil
+}
+
 // noteRestarts names the pods that restart under their present names.
 func noteRestarts(v *view, r *report) {
 	for _, s := range v.statefulPods.Items {

@@ -147,7 +147,7 @@ func (m *move) beginMove(ctx context.Context, v *view) (bool, error) {
 	// give-back causes such changes itself, and may have been interrupted since.
 	if m.commandName() == commandGiveBack && !m.DryRun && len(r.transient) > 0 {
 		r.refusals = r.lastingRefusals()
-		if len(r.refusals) == 0 {
+		if len(r.refusals) == 0 && !canRemoveCanaries(v) {
 			m.waitsFor = "the set's changes to end: " + r.transient[0]
 			return false, errors.Join(m.printOnce("Waiting for the set's changes to end (see kubectl assent why "+m.Name+")."), m.rollBack(ctx, v))
 		}

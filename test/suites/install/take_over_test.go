@@ -218,6 +218,8 @@ func (m *mover) givesBackACanary() {
 	require.Equal(m, "db:2", m.pod("db-1").Spec.Containers[0].Image)
 	before := m.uids()
 	m.consents("spec.deletionProtection", "spec.restore", "spec.paused")
+	m.run(`kubectl patch lss db --type json -p '[{"op": "replace", "path": "/spec/canaries/0/patch", "value": "spec: {nodeSelector: {pool: none}}"}]'`)
+	wait.For(m, "the canary is stuck", func() bool { c := m.set().Status.Cause; return c != nil && c.Code == "pod.unschedulable" })
 	for runs := 0; !m.oneWrite("give-back db"); runs++ {
 		require.Less(m, runs, 100)
 	}
@@ -226,6 +228,7 @@ func (m *mover) givesBackACanary() {
 	for _, name := range []string{"db-0", "db-1"} {
 		require.Equal(m, "db:1", m.pod(name).Spec.Containers[0].Image)
 		require.Empty(m, m.pod(name).Spec.ReadinessGates)
+		require.Empty(m, m.pod(name).Spec.NodeSelector)
 		require.Equal(m, before["data-"+name], m.uids()["data-"+name])
 	}
 }
