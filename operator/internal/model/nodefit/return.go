@@ -2,7 +2,6 @@ package nodefit
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,11 +28,13 @@ func RuleAgainstReturn(pod *corev1.Pod, nodeName string, nodes []corev1.Node, po
 		return "it does not tolerate a taint of that node"
 	}
 	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
-	for _, name := range slices.Sorted(maps.Keys(requests)) {
-		request := requests[name]
-		if size, isKnown := node.Status.Allocatable[name]; isKnown && request.Cmp(size) > 0 {
-			return fmt.Sprintf("it requests %s of %s, and the whole node has %s", &request, name, &size)
-		}
+	needed := ResourcesOf(requests)
+	if at := slices.IndexFunc(pods, func(other corev1.Pod) bool { return other.Name == pod.Name }); at >= 0 {
+		needed = needed.Without(Unlisted(&pods[at], node))
+	}
+	size := ResourcesOf(node.Status.Allocatable)
+	if _, short := (Room{Size: size, Free: size}).After(needed); short != "" {
+		return fmt.Sprintf("it requests %s of %s, and the whole node has %s", new(requests[short]), short, new(node.Status.Allocatable[short]))
 	}
 	return neighborsAgainstReturn(pod, node, nodes, pods)
 }

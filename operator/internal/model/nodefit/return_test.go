@@ -43,8 +43,15 @@ func TestRuleAgainstReturn(t *testing.T) {
 		nodeOfOther string
 		want        string
 	}{
-		"all of the node's memory":        {requests("2Gi"), "a", ""},
-		"more memory than the node has":   {requests("3Gi"), "b", "it requests 3Gi of memory, and the whole node has 2Gi"},
+		"all of the node's memory":      {requests("2Gi"), "a", ""},
+		"more memory than the node has": {requests("3Gi"), "b", "it requests 3Gi of memory, and the whole node has 2Gi"},
+		"a resource that the node lacks": {func(s *corev1.PodSpec, _ *corev1.Node) {
+			s.Containers[0].Resources.Requests = corev1.ResourceList{"example.com/gpu": resource.MustParse("1")}
+		}, "b", "it requests 1 of example.com/gpu, and the whole node has 0"},
+		"a node of unknown size": {func(s *corev1.PodSpec, n *corev1.Node) {
+			requests("3Gi")(s, n)
+			n.Status.Allocatable = nil
+		}, "b", ""},
 		"a cordon":                        {taint(corev1.TaintNodeUnschedulable), "b", ""},
 		"a taint":                         {taint("reserved"), "b", "taint"},
 		"an even spread":                  {spread, "b", ""},
@@ -64,4 +71,12 @@ func TestRuleAgainstReturn(t *testing.T) {
 		require.Contains(t, rule, c.want, name)
 		require.Equal(t, c.want == "", rule == "", "%s: %s", name, rule)
 	}
+}
+
+func TestRuleAgainstReturnWithAnExtendersResource(t *testing.T) {
+	node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
+	node.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1")}
+	pod := corev1.Pod{Spec: corev1.PodSpec{NodeName: "a", Containers: make([]corev1.Container, 1)}}
+	pod.Spec.Containers[0].Resources.Requests = corev1.ResourceList{"example.com/gpu-memory": resource.MustParse("1")}
+	require.Empty(t, RuleAgainstReturn(&pod, "a", []corev1.Node{node}, []corev1.Pod{pod}))
 }

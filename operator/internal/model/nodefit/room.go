@@ -2,6 +2,7 @@ package nodefit
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,6 +32,26 @@ func RequestsOf(pod *corev1.Pod) Resources {
 	return requests
 }
 
+// Unlisted returns the extended resources that a pod has got on its node, although that node does not list them. The scheduler has left
+// those to an extender or to a DRA driver, so the nodes do not show where they are.
+func Unlisted(pod *corev1.Pod, node *corev1.Node) (names []corev1.ResourceName) {
+	for name, amount := range RequestsOf(pod) {
+		if _, isListed := node.Status.Allocatable[name]; !isListed && amount > 0 && strings.Contains(string(name), "/") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Without returns a copy that lacks those resources.
+func (r Resources) Without(names []corev1.ResourceName) Resources {
+	others := maps.Clone(r)
+	for _, name := range names {
+		delete(others, name)
+	}
+	return others
+}
+
 // Add adds the amounts to r.
 func (r Resources) Add(more Resources) {
 	for name, amount := range more {
@@ -55,9 +76,12 @@ func (r Resources) Covers(needed Resources) bool {
 type Room struct{ Size, Free, Planned Resources }
 
 // After returns the least share of a resource that the requests would leave free, or a resource that is short.
-// It follows kube-scheduler's filter NodeResourcesFit.
+// It follows kube-scheduler's filter NodeResourcesFit. A node that has not reported its size has room for all.
 func (r Room) After(requests Resources) (share float64, short corev1.ResourceName) {
 	share = 1
+	if len(r.Size) == 0 {
+		return share, ""
+	}
 	for name, amount := range requests {
 		if amount == 0 {
 			continue
