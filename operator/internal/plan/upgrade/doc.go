@@ -4,7 +4,8 @@
 //   - The user's command starts only on a node that is cordoned and empty, and never runs twice at once.
 //   - No node is taken if the pool would then lack more nodes than --max-nodes, or more than half of them. One is always allowed.
 //     A node is lacking if it is taken, not Ready, closed by somebody else, or deleted without a Ready successor.
-//   - No node is taken while a workload whose pods have moved has fewer Ready pods than before, and than its owner wants.
+//   - No node is taken while a workload whose pods have moved has fewer Ready pods than before, and than its owner wants,
+//     or while a DaemonSet or a static pod is not back on an upgraded node.
 //   - Each node ends upgraded, or is named as left out. An upgrade succeeds only once all moved pods are back.
 //
 // A member is one node of the pool. The upgrade takes a node in order to upgrade it, and then closes it: it cordons and marks the node.

@@ -45,6 +45,8 @@ type Survey struct {
 	Pods []Pod
 	// Owners has an entry for each of the State's ShortWorkloads.
 	Owners map[Workload]Owner
+	// UnreadyDaemons is the result of the function of that name.
+	UnreadyDaemons map[string][]string
 	// Pick chooses up to so many of the pending nodes that the applications can spare beside the taken ones.
 	Pick func(taken, pending []string, count int) []string
 	// Prefer returns the Preference for the pods that leave the taken nodes.
@@ -98,6 +100,8 @@ type notes struct {
 	since time.Time
 	// before is the census from when this run took the node, until the moved workloads are whole again.
 	before census
+	// whole are the moved workloads that were whole again, and that the State no longer has.
+	whole []MovedWorkload
 	// setAside means that the node was given back once, so that the other nodes go first.
 	setAside bool
 	// postponed means that the node had an obstacle while others were out.

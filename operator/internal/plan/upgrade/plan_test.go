@@ -46,7 +46,8 @@ type fixture struct {
 	events    []Event
 	result    *Result
 	// preference is what each Survey prefers.
-	preference Preference
+	preference     Preference
+	unreadyDaemons map[string][]string
 }
 
 func newFixture(t *testing.T, nodes []corev1.Node, maxNodes int, r Request) *fixture {
@@ -62,6 +63,7 @@ func (f *fixture) settle() {
 	f.Now = f.Now.Add(time.Minute)
 	for range 40 {
 		f.Survey = &Survey{Pods: f.pods, Owners: f.owners, Pick: func(_, pending []string, _ int) []string { return pending }, Prefer: func([]string) Preference { return f.preference }}
+		f.Survey.UnreadyDaemons = f.unreadyDaemons
 		f.Pods = map[types.UID][]Pod{}
 		for i := range f.Nodes {
 			if n := &f.Nodes[i]; f.NeedsPods(n) {

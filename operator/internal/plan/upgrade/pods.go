@@ -37,7 +37,7 @@ func PodsOf(all []corev1.Pod) (pods []Pod) {
 		if owner == nil {
 			owner = &metav1.OwnerReference{}
 		}
-		if owner.Kind == "DaemonSet" || metav1.HasAnnotation(p.ObjectMeta, corev1.MirrorPodAnnotationKey) || podstate.Terminal(p) {
+		if daemonOf(p) != "" || podstate.Terminal(p) {
 			continue
 		}
 		// A task's pod is not Ready once one of its containers has ended, as after its first step.
@@ -69,9 +69,10 @@ func quoteScheduler(pods ...Pod) string {
 }
 
 // addOwnersOn notes the controllers of the pods on that node, and whether one of each controller's pods is Ready.
+// A pod that has not started does not count, since its successor may never start either.
 func (m *Member) addOwnersOn(node string, pods []Pod) {
 	for _, pod := range pods {
-		if pod.Node != node || pod.Owner == "" {
+		if pod.Node != node || pod.Owner == "" || pod.Pending {
 			continue
 		}
 		if m.Owners == nil {

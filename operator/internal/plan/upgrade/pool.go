@@ -110,7 +110,7 @@ func (p *planner) replaceMember(m *member, successor *corev1.Node) {
 	m.Name = successor.Name
 	m.UID = successor.UID
 	m.node = successor
-	m.notes = notes{since: p.in.Now, before: m.before}
+	m.notes = notes{since: p.in.Now, before: m.before, whole: m.whole}
 	if m.Stage != Done {
 		p.markReturned(m, text)
 	}
@@ -350,6 +350,7 @@ func (p *planner) takeNode(m *member) {
 	// Pods that left in an earlier attempt are still waited for.
 	awaited := m.missingPods(p.in.Survey.Pods)
 	p.noteMovedPods(m, p.in.Survey.Pods)
+	m.UnreadyDaemons = p.in.Survey.UnreadyDaemons[m.Name]
 	m.before = p.Memory.census
 	p.Memory.takenAt = p.in.Now
 	for _, pod := range m.missingPods(p.in.Survey.Pods) {

@@ -60,6 +60,8 @@ type Member struct {
 	// Moved are the workloads of those pods, until they are whole again. A pod that is refused never exists, so only their size shows it.
 	// Those of a skipped member are not waited for.
 	Moved []MovedWorkload `json:"moved,omitempty"`
+	// UnreadyDaemons are the node's DaemonSets and static pods that were not Ready when it was taken. The upgrade does not wait for them.
+	UnreadyDaemons []string `json:"unreadyDaemons,omitempty"`
 	// Watch is set for a while after a command that had no visible effect.
 	Watch LateEffectWatch `json:"watch,omitzero"`
 	// Predecessor names the deleted node that had this place, until no pod is bound to it.
@@ -91,6 +93,7 @@ func (s State) Clone() State {
 		m.Owners = maps.Clone(m.Owners)
 		m.Moved = slices.Clone(m.Moved)
 		m.UnreadyBefore = slices.Clone(m.UnreadyBefore)
+		m.UnreadyDaemons = slices.Clone(m.UnreadyDaemons)
 	}
 	return s
 }

@@ -31,6 +31,9 @@ type Workload struct {
 // String returns a text such as "Deployment shop/web".
 func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }
 
+// EndsByItself reports whether the workload is a Job or another task.
+func (w Workload) EndsByItself() bool { return w.IsTask || w.Kind == "Job" }
+
 // WorkloadOf returns the pod's workload. That stays the same during a rollout or a swap, unlike the pod's controller.
 func WorkloadOf(pod *corev1.Pod) Workload {
 	controller := metav1.GetControllerOfNoCopy(pod)
@@ -145,8 +148,9 @@ type shortage struct {
 }
 
 // findShortage returns a workload that is not as whole as before its pods moved, or nil. A refused one comes first.
-// It also forgets the workloads of upgraded nodes that are whole again.
+// It also takes the workloads of upgraded nodes that are whole again out of the State, which keeps that small.
 func (p *planner) findShortage() (found *shortage) {
+	p.noteLateFailures()
 	for _, m := range p.members {
 		if m.Skipped {
 			continue
@@ -163,11 +167,37 @@ func (p *planner) findShortage() (found *shortage) {
 			}
 		}
 		if m.Stage == Done && len(short) == 0 {
+			m.whole = slices.Concat(m.whole, slices.DeleteFunc(m.Moved, MovedWorkload.EndsByItself))
 			m.Moved = nil
 			m.before = census{}
 		}
+		if found == nil {
+			found = p.daemonShortage(m)
+		}
 	}
 	return found
+}
+
+// noteLateFailures returns a workload to the State if it was whole, and now has a pod that is not Ready instead. A successor without
+// a readiness probe is Ready until it crashes. Only one member gets the workload, so that one --skip is enough.
+func (p *planner) noteLateFailures() {
+	isNoted := map[Workload]bool{}
+	for _, m := range p.members {
+		for _, moved := range m.Moved {
+			isNoted[moved.Workload] = true
+		}
+	}
+	for _, m := range slices.Backward(p.members) {
+		for i, moved := range slices.Backward(m.whole) {
+			count := p.Memory.census.counts[moved.Workload]
+			moved.Ready = min(moved.Ready, count.existing) // somebody may have scaled it in
+			if count.ready < moved.Ready && !isNoted[moved.Workload] {
+				isNoted[moved.Workload] = true
+				m.Moved = append(m.Moved, moved)
+				m.whole = slices.Concat(m.whole[:i], m.whole[i+1:])
+			}
+		}
+	}
 }
 
 func (p *planner) shortageOf(m *member, moved MovedWorkload) *shortage {

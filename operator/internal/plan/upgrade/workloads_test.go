@@ -14,6 +14,26 @@ import (
 	"assent.dev/assent/operator/internal/model/nodestate"
 )
 
+// upgradeNode plays the operator and the command for a node that is taken and empty.
+func (f *fixture) upgradeNode(node string) {
+	f.answerClear(node)
+	f.endJob(node, "")
+	f.annotate(node, v1alpha1.AnnotationMaintenanceStatus, nodestate.Answer{RequestID: markPrefix, State: nodestate.Returned})
+}
+
+// requireResult lets the deadline pass. The run must then have failed with that text, or have finished if it is empty.
+func (f *fixture) requireResult(failure string) {
+	f.Helper()
+	f.Now = f.Now.Add(time.Hour)
+	f.settle()
+	f.settle()
+	require.NotNil(f, f.result)
+	require.Equal(f, failure == "", f.result.Finished, f.result.Failures)
+	if failure != "" {
+		require.Contains(f, f.result.Failures[0], failure)
+	}
+}
+
 func TestMovedWorkloads(t *testing.T) {
 	web := Workload{Kind: "Deployment", Namespace: "shop", Name: "web"}
 	podOn := func(node, uid string) Pod {
@@ -26,9 +46,7 @@ func TestMovedWorkloads(t *testing.T) {
 		f.settle()
 		f.pods = f.pods[1:]
 		f.owners = map[Workload]Owner{web: owner}
-		f.answerClear("n0")
-		f.endJob("n0", "")
-		f.annotate("n0", v1alpha1.AnnotationMaintenanceStatus, nodestate.Answer{RequestID: markPrefix, State: nodestate.Returned})
+		f.upgradeNode("n0")
 		return f
 	}
 	pass := func(f *fixture, d time.Duration) {
@@ -109,16 +127,39 @@ func TestMovedWorkloads(t *testing.T) {
 			step.Spec.NodeName = "other"
 			f.pods = PodsOf(slices.Repeat([]corev1.Pod{step}, c.running))
 			f.owners = map[Workload]Owner{WorkloadOf(&step): c.owner}
-			f.answerClear("n0")
-			f.endJob("n0", "")
-			f.annotate("n0", v1alpha1.AnnotationMaintenanceStatus, nodestate.Answer{RequestID: markPrefix, State: nodestate.Returned})
-			pass(f, time.Hour)
-			require.Equal(t, c.failure == "", f.result.Finished, f.result.Failures)
-			if c.failure != "" {
-				require.Contains(t, f.result.Failures[0], c.failure)
-			}
+			f.upgradeNode("n0")
+			f.requireResult(c.failure)
 		})
 	}
+	for name, c := range map[string]struct {
+		remaining int
+		failure   string
+	}{"a successor that fails later": {3, "after the drain of n0, Deployment shop/web has 2 of 3 Ready pods"}, "a later scale-in": {2, ""}} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, readyNodes(2), 1, Request{})
+			f.pods = []Pod{podOn("n0", "a"), podOn("other", "b"), podOn("other", "c")}
+			f.settle()
+			f.pods = append(f.pods[1:], podOn("other", "d"))
+			f.upgradeNode("n0")
+			f.requireMarked("n1")
+			f.pods[2].Ready = false
+			f.pods = f.pods[:c.remaining]
+			f.upgradeNode("n1")
+			f.requireResult(c.failure)
+		})
+	}
+	t.Run("a pod that never started holds no node", func(t *testing.T) {
+		stuck := Pod{Name: "shop/a", UID: "a", Owner: "web", Workload: web, Node: "n0", Pending: true}
+		f := newFixture(t, readyNodes(2), 1, Request{})
+		f.pods = []Pod{stuck}
+		f.settle()
+		f.pods[0].UID = "b"
+		f.pods[0].Node = "other"
+		f.upgradeNode("n0")
+		f.requireMarked("n1")
+		f.upgradeNode("n1")
+		f.requireResult("")
+	})
 	t.Run("a scale-in is no loss", func(t *testing.T) {
 		afterFirstNode(t, 3, Owner{Replicas: new(2)}).requireMarked("n1")
 	})
@@ -183,13 +224,7 @@ func TestPreemptedWorkloads(t *testing.T) {
 			f.endJob("n0", "")
 			f.pods = c.after
 			f.annotate("n0", v1alpha1.AnnotationMaintenanceStatus, nodestate.Answer{RequestID: markPrefix, State: nodestate.Returned})
-			f.Now = f.Now.Add(time.Hour)
-			f.settle()
-			f.settle()
-			require.Equal(t, c.failure == "", f.result.Finished, f.result.Failures)
-			if c.failure != "" {
-				require.Contains(t, f.result.Failures[0], c.failure)
-			}
+			f.requireResult(c.failure)
 		})
 	}
 }

@@ -121,6 +121,8 @@ func (r *run) surveyCluster(ctx context.Context) (*upgrade.Survey, error) {
 	return &upgrade.Survey{
 		Pods:   pods,
 		Owners: owners,
+
+		UnreadyDaemons: upgrade.UnreadyDaemons(s.Nodes, s.Pods, s.daemonSets),
 		Pick: func(taken, pending []string, count int) []string {
 			r.chooseOrder(picker, remaining, len(taken)+count)
 			return picker.Pick(taken, picker.InOrder(taken, pending), count)

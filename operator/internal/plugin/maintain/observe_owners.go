@@ -1,9 +1,11 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -29,9 +31,10 @@ type ownerFields struct {
 		Suspend     bool `json:"suspend"`
 	} `json:"spec"`
 	Status struct {
-		Phase      string             `json:"phase"`
-		Succeeded  int                `json:"succeeded"`
-		Conditions []metav1.Condition `json:"conditions"`
+		Phase          string             `json:"phase"`
+		CompletionTime any                `json:"completionTime"`
+		Succeeded      int                `json:"succeeded"`
+		Conditions     []metav1.Condition `json:"conditions"`
 	} `json:"status"`
 }
 
@@ -59,6 +62,9 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 	if apierrors.IsNotFound(err) && w.Kind == "Deployment" {
 		return u.readOrphanedReplicaSets(ctx, w)
 	}
+	if apierrors.IsNotFound(err) && w.EndsByItself() {
+		return u.readDeletedTask(ctx, w)
+	}
 	if apierrors.IsNotFound(err) || object.GetDeletionTimestamp() != nil {
 		return upgrade.Owner{Replicas: new(0)}, nil
 	}
@@ -70,7 +76,7 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 		fields = ownerFields{} // a custom resource may use these names for something else
 	}
 	if w.IsTask {
-		return fields.outcomeOfTask(), nil
+		return fields.outcomeOfTask(object.GroupVersionKind().Group), nil
 	}
 	if slices.Contains(groupsThatCountPods, object.GroupVersionKind().Group) {
 		owner.Replicas = fields.Spec.Replicas
@@ -85,7 +91,9 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 		owner.Error = c.Message
 		return owner, nil
 	}
-	owner.Error, err = u.lastFailedCreate(ctx, object)
+	// A StatefulSet and a Job report a refused pod only by an event.
+	last, err := u.lastEvent(ctx, w.Namespace, client.MatchingFields{"involvedObject.uid": string(object.GetUID()), "reason": "FailedCreate"})
+	owner.Error = last.Message
 	return owner, err
 }
 
@@ -110,19 +118,35 @@ func (u *Upgrade) readOrphanedReplicaSets(ctx context.Context, w upgrade.Workloa
 	return owner, nil
 }
 
-// outcomeOfTask reads how a task has ended. Pods and Argo's Workflows have a phase. Tekton sets the condition Succeeded to true or false,
-// and Kubeflow sets Succeeded or Failed. The result is empty while the task runs, and for any other form.
-func (f ownerFields) outcomeOfTask() upgrade.Owner {
+// readDeletedTask reads how a task has ended that a time to live may have deleted. Its events outlast it, and Kubernetes' Job controller
+// reports a failure by a warning (recordJobFinished).
+func (u *Upgrade) readDeletedTask(ctx context.Context, w upgrade.Workload) (upgrade.Owner, error) {
+	last, err := u.lastEvent(ctx, w.Namespace, client.MatchingFields{"involvedObject.kind": w.Kind, "involvedObject.name": w.Name})
+	if last.Type == corev1.EventTypeWarning {
+		return upgrade.Owner{Error: "it is deleted, after the event: " + last.Message}, err
+	}
+	return upgrade.Owner{Replicas: new(0)}, err
+}
+
+// groupsWithPhases are the API groups in which the phase Succeeded means that the work is done. KubeVirt gives it to a VM that was shut down.
+var groupsWithPhases = []string{corev1.GroupName, "argoproj.io"}
+
+// outcomeOfTask reads how a task has ended. The result is empty while the task runs, and for any other form than these:
+//   - Tekton's condition Succeeded, as in the table of statuses in its page "TaskRuns". A false one is final only with a completionTime.
+//   - The conditions Succeeded and Failed of Kubeflow's training jobs (JobConditionType).
+//   - The phase of a pod, and of a Workflow of Argo (WorkflowPhase.Completed).
+func (f ownerFields) outcomeOfTask(group string) upgrade.Owner {
 	const succeeded, failed = "Succeeded", "Failed"
+	isFinal := group != "tekton.dev" || f.Status.CompletionTime != nil
 	for _, c := range f.Status.Conditions {
-		if (c.Type == succeeded && c.Status == metav1.ConditionFalse) || (c.Type == failed && c.Status == metav1.ConditionTrue) {
+		if (c.Type == succeeded && c.Status == metav1.ConditionFalse && isFinal) || (c.Type == failed && c.Status == metav1.ConditionTrue) {
 			return upgrade.Owner{Error: "the task has failed: " + c.Message}
 		}
 	}
 	switch {
 	case f.Status.Phase == failed || f.Status.Phase == "Error":
 		return upgrade.Owner{Error: "the task has the phase " + f.Status.Phase}
-	case f.Status.Phase == succeeded || meta.IsStatusConditionTrue(f.Status.Conditions, succeeded):
+	case f.Status.Phase == succeeded && slices.Contains(groupsWithPhases, group), meta.IsStatusConditionTrue(f.Status.Conditions, succeeded):
 		return upgrade.Owner{Replicas: new(0)}
 	}
 	return upgrade.Owner{}
@@ -143,12 +167,13 @@ func (f ownerFields) podsOfJob() int {
 	return parallelism
 }
 
-// lastFailedCreate returns the message of the owner's last event FailedCreate. A StatefulSet and a Job report a refused pod only there.
-func (u *Upgrade) lastFailedCreate(ctx context.Context, owner client.Object) (string, error) {
+// lastEvent returns the latest of the selected events, or an empty one. Within one second, a warning counts as the latest.
+func (u *Upgrade) lastEvent(ctx context.Context, namespace string, selector client.MatchingFields) (corev1.Event, error) {
 	events := &corev1.EventList{}
-	selector := client.MatchingFields{"involvedObject.uid": string(owner.GetUID()), "reason": "FailedCreate"}
-	if err := u.Client.List(ctx, events, client.InNamespace(owner.GetNamespace()), selector); err != nil || len(events.Items) == 0 {
-		return "", err
+	if err := u.Client.List(ctx, events, client.InNamespace(namespace), selector); err != nil || len(events.Items) == 0 {
+		return corev1.Event{}, err
 	}
-	return slices.MaxFunc(events.Items, func(a, b corev1.Event) int { return a.LastTimestamp.Compare(b.LastTimestamp.Time) }).Message, nil
+	return slices.MaxFunc(events.Items, func(a, b corev1.Event) int {
+		return cmp.Or(a.LastTimestamp.Compare(b.LastTimestamp.Time), strings.Compare(a.Type, b.Type))
+	}), nil
 }

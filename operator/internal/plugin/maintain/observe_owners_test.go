@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,6 +24,15 @@ func TestReadOwners(t *testing.T) {
 	job := func(status batchv1.JobStatus) []client.Object {
 		return []client.Object{&batchv1.Job{ObjectMeta: named, Spec: batchv1.JobSpec{Parallelism: new(int32(3)), Completions: new(int32(5))}, Status: status}}
 	}
+	ofDeletedJob := func(kinds ...string) (events []client.Object) {
+		for i, kind := range kinds {
+			events = append(events, &corev1.Event{
+				ObjectMeta: inShop(fmt.Sprint("event", i)), InvolvedObject: corev1.ObjectReference{Kind: "Job", Name: "web"},
+				Type: kind, Message: kind, LastTimestamp: metav1.Unix(int64(i+1), 0),
+			})
+		}
+		return events
+	}
 	for name, c := range map[string]struct {
 		apiVersion, kind string
 		objects          []client.Object
@@ -39,8 +49,10 @@ func TestReadOwners(t *testing.T) {
 		"replicas of unknown meaning": {"example.com/v1", "Shards", []client.Object{&unstructured.Unstructured{Object: map[string]any{
 			"apiVersion": "example.com/v1", "kind": "Shards", "metadata": map[string]any{"namespace": "shop", "name": "web"}, "spec": map[string]any{"replicas": int64(1)},
 		}}}, upgrade.Owner{}},
-		"a deleted owner":    {"apps/v1", "Deployment", nil, upgrade.Owner{Replicas: new(0)}},
-		"a Job near its end": {"batch/v1", "Job", job(batchv1.JobStatus{Succeeded: 4}), upgrade.Owner{Replicas: new(1)}},
+		"a deleted owner":               {"apps/v1", "Deployment", nil, upgrade.Owner{Replicas: new(0)}},
+		"a deleted Job that has failed": {"batch/v1", "Job", ofDeletedJob(corev1.EventTypeNormal, corev1.EventTypeWarning), upgrade.Owner{Error: "it is deleted, after the event: Warning"}},
+		"a deleted Job that has ended":  {"batch/v1", "Job", ofDeletedJob(corev1.EventTypeWarning, corev1.EventTypeNormal), upgrade.Owner{Replicas: new(0)}},
+		"a Job near its end":            {"batch/v1", "Job", job(batchv1.JobStatus{Succeeded: 4}), upgrade.Owner{Replicas: new(1)}},
 		"a Job that is complete": {"batch/v1", "Job", job(batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobComplete, Status: corev1.ConditionTrue}}}),
 			upgrade.Owner{Replicas: new(0)}},
 		"a Job that has failed": {"batch/v1", "Job", job(batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobFailed, Status: corev1.ConditionTrue, Message: "backoff"}}}),
@@ -48,6 +60,8 @@ func TestReadOwners(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			u := &Upgrade{Client: fake.NewClientBuilder().WithObjects(c.objects...).
+				WithIndex(&corev1.Event{}, "involvedObject.kind", func(o client.Object) []string { return []string{o.(*corev1.Event).InvolvedObject.Kind} }).
+				WithIndex(&corev1.Event{}, "involvedObject.name", func(o client.Object) []string { return []string{o.(*corev1.Event).InvolvedObject.Name} }).
 				WithIndex(&corev1.Event{}, "reason", func(o client.Object) []string { return []string{o.(*corev1.Event).Reason} }).
 				WithIndex(&corev1.Event{}, "involvedObject.uid", func(o client.Object) []string { return []string{string(o.(*corev1.Event).InvolvedObject.UID)} }).Build()}
 			w := upgrade.Workload{APIVersion: c.apiVersion, Kind: c.kind, Namespace: "shop", Name: "web"}
@@ -63,24 +77,31 @@ func TestOutcomeOfTask(t *testing.T) {
 		return map[string]any{"conditions": []any{map[string]any{"type": kind, "status": status, "message": "evicted"}}}
 	}
 	done, failed := upgrade.Owner{Replicas: new(0)}, upgrade.Owner{Error: "the task has failed: evicted"}
+	const tekton, argo, kubeflow = "tekton.dev/v1", "argoproj.io/v1alpha1", "kubeflow.org/v1"
+	completed := condition("Succeeded", "False")
+	completed["completionTime"] = "2026-01-01T00:00:00Z"
 	for name, c := range map[string]struct {
-		status map[string]any
-		want   upgrade.Owner
+		apiVersion string
+		status     map[string]any
+		want       upgrade.Owner
 	}{
-		"a true condition Succeeded":     {condition("Succeeded", "True"), done},
-		"a false condition Succeeded":    {condition("Succeeded", "False"), failed},
-		"an unknown condition Succeeded": {condition("Succeeded", "Unknown"), upgrade.Owner{}},
-		"the condition Failed":           {condition("Failed", "True"), failed},
-		"the phase Succeeded":            {map[string]any{"phase": "Succeeded"}, done},
-		"the phase Error":                {map[string]any{"phase": "Error"}, upgrade.Owner{Error: "the task has the phase Error"}},
-		"another form":                   {map[string]any{"phase": int64(3)}, upgrade.Owner{}},
+		"Tekton/succeeded":              {tekton, condition("Succeeded", "True"), done},
+		"Tekton/failed":                 {tekton, completed, failed},
+		"Tekton/an error that may pass": {tekton, condition("Succeeded", "False"), upgrade.Owner{}},
+		"Tekton/running":                {tekton, condition("Succeeded", "Unknown"), upgrade.Owner{}},
+		"Kubeflow/succeeded":            {kubeflow, condition("Succeeded", "True"), done},
+		"Kubeflow/failed":               {kubeflow, condition("Failed", "True"), failed},
+		"Argo/succeeded":                {argo, map[string]any{"phase": "Succeeded"}, done},
+		"Argo/an error":                 {argo, map[string]any{"phase": "Error"}, upgrade.Owner{Error: "the task has the phase Error"}},
+		"a VM that was shut down":       {"kubevirt.io/v1", map[string]any{"phase": "Succeeded"}, upgrade.Owner{}},
+		"another form":                  {"example.com/v1", map[string]any{"phase": int64(3)}, upgrade.Owner{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			task := &unstructured.Unstructured{Object: map[string]any{
-				"apiVersion": "example.com/v1", "kind": "Task", "metadata": map[string]any{"namespace": "ci", "name": "build"}, "status": c.status,
+				"apiVersion": c.apiVersion, "kind": "Task", "metadata": map[string]any{"namespace": "ci", "name": "build"}, "status": c.status,
 			}}
 			u := &Upgrade{Client: fake.NewClientBuilder().WithObjects(task).Build()}
-			got, err := u.readOwner(t.Context(), upgrade.Workload{APIVersion: "example.com/v1", Kind: "Task", Namespace: "ci", Name: "build", IsTask: true})
+			got, err := u.readOwner(t.Context(), upgrade.Workload{APIVersion: c.apiVersion, Kind: "Task", Namespace: "ci", Name: "build", IsTask: true})
 			require.NoError(t, err)
 			require.Equal(t, c.want, got)
 		})
