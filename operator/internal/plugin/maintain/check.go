@@ -12,8 +12,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/internal/model/podstate"
 	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
@@ -38,6 +40,8 @@ type checker struct {
 	rules *admissionRules
 	// found is the cache of findEligible.
 	found map[nodeSearch]*corev1.Node
+	// failedPulls is the cache of failedPullOf.
+	failedPulls map[string]*resident
 }
 
 // replicaGroup is pods whose successors come from one template.
@@ -50,6 +54,10 @@ type replicaGroup struct {
 	isAdmitted bool
 	// unjudged are the successor's unjudgedFields.
 	unjudged []string
+}
+
+func (g *replicaGroup) hasReadyPod() bool {
+	return slices.ContainsFunc(g.pods, func(r *resident) bool { return podstate.Ready(r.Pod) })
 }
 
 // findingsFor returns a copy of each finding for each node of the pods.
@@ -79,18 +87,23 @@ func (c *checker) checkNodes(ctx context.Context, nodes []string) ([]finding, er
 	findings := slices.Concat(c.checkCordons(ctx, nodes), c.checkEvictions(ctx, leaving), c.checkTerminations(leaving), c.checkDeletions(ctx, leaving))
 	findings = append(findings, c.checkSuccessors(ctx, leaving)...)
 	findings = append(findings, c.checkWebhookServers(ctx, nodes)...)
-	findings = append(findings, c.checkLosses(ctx, leaving)...)
+	findings = append(findings, c.checkLosses(ctx, leaving, len(nodes))...)
+	findings = append(findings, c.checkDaemons(ctx, nodes)...)
 	return append(findings, c.objects.gapFindings()...), c.objects.err
 }
 
 // checkTerminations returns the pods that may take longer to stop than their node may take. lingeringPodsOn judges finalizers.
 func (c *checker) checkTerminations(pods []*resident) (findings []finding) {
 	for _, r := range pods {
-		if c.deadline == 0 || r.Spec.TerminationGracePeriodSeconds == nil || float64(*r.Spec.TerminationGracePeriodSeconds) <= c.deadline.Seconds() {
+		limit, flag := c.deadline, "--deadline"
+		if c.drain.timeout > 0 && r.member == nil && (limit == 0 || c.drain.timeout < limit) {
+			limit, flag = c.drain.timeout, "--drain-flag=--timeout"
+		}
+		grace := ptr.Deref(r.Spec.TerminationGracePeriodSeconds, 0)
+		if limit == 0 || float64(grace) <= limit.Seconds() {
 			continue
 		}
-		f := unknownFinding("Pod %s may take %d seconds to stop, and the deadline is %s. Raise --deadline.",
-			nameOf(r), *r.Spec.TerminationGracePeriodSeconds, duration.HumanDuration(c.deadline))
+		f := unknownFinding("Pod %s may take %d seconds to stop, and the deadline is %s. Raise %s.", nameOf(r), grace, duration.HumanDuration(limit), flag)
 		findings = append(findings, f.about(r.node, r))
 	}
 	return findings
@@ -98,16 +111,20 @@ func (c *checker) checkTerminations(pods []*resident) (findings []finding) {
 
 // checkSuccessors returns why the pods may not come back.
 func (c *checker) checkSuccessors(ctx context.Context, pods []*resident) (findings []finding) {
+	pods = slices.DeleteFunc(slices.Clone(pods), c.neverStarts)
 	groups := c.groupsOf(ctx, pods)
 	answers := make([]error, len(groups))
 	workqueue.ParallelizeUntil(ctx, dryRunsAtOnce, len(groups), func(i int) { answers[i] = c.tryCreation(ctx, groups[i]) })
 	for i, g := range groups {
 		g.unjudged = unjudgedFields(reflect.ValueOf(&g.successor.Spec))
 		ofAll := slices.Concat(c.checkCreation(ctx, g, answers[i]), c.adoptPlacement(ctx, g), c.checkStart(ctx, g))
+		if !g.hasReadyPod() && g.pods[0].member == nil { // the run does not wait for as many pods as before
+			ofAll = allAsUnknown(ofAll)
+		}
 		findings = append(findings, findingsFor(g.pods, ofAll...)...)
 		findings = append(findings, c.checkOwnWebhooks(ctx, g)...)
 		for _, r := range g.pods {
-			ofOne := slices.Concat(c.checkFields(g, r), c.checkFit(r), c.checkAffinity(r), c.checkVolumes(ctx, g, r), c.checkPlatform(r))
+			ofOne := slices.Concat(c.checkFields(g, r), c.checkFit(r), c.checkNewName(r), c.checkAffinity(r), c.checkVolumes(ctx, g, r), c.checkPlatform(r))
 			findings = append(findings, findingsFor([]*resident{r}, ofOne...)...)
 		}
 	}

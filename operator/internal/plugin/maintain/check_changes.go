@@ -29,7 +29,7 @@ func (c *checker) adoptPlacement(ctx context.Context, g *replicaGroup) []finding
 		next.Spec.NodeSelector = labels.Merge(old.NodeSelector, next.Spec.NodeSelector)
 		next.Spec.Affinity = cmp.Or(next.Spec.Affinity, old.Affinity)
 	}
-	needed := nodefit.RequestsOf(next)
+	needed := nodefit.RequestsOf(next).Without(g.pods[0].unlisted)
 	for _, r := range g.pods {
 		if !r.requests.Covers(needed) {
 			r.isChanged = true

@@ -49,7 +49,7 @@ func (c *checker) tryCreation(ctx context.Context, g *replicaGroup) error {
 
 // refusedSuccessor returns the finding for a successor that cannot be created.
 func refusedSuccessor(g *replicaGroup, why string) finding {
-	return blockingFinding("An evicted pod of %s cannot be created again: %.400s. Correct that, or the pod's template.", ownerOf(g.pods[0]), why)
+	return blockingFinding("A pod of %s cannot be created again: %.400s. Correct that, or the pod's template.", ownerOf(g.pods[0]), why)
 }
 
 // checkCreation judges the answer to the dry run of the group's successor. If there was none, it reads what admission would.
@@ -63,7 +63,7 @@ func (c *checker) checkCreation(ctx context.Context, g *replicaGroup, answer err
 		return nil // nobody wants the pods of a deleted namespace
 	case answer == nil, apierrors.IsAlreadyExists(answer): // the name is checked after admission
 		return append(c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g)...)
-	case apierrors.IsForbidden(answer) && strings.Contains(answer.Error(), "exceeded quota: "):
+	case apierrors.IsForbidden(answer) && c.namesResourceQuota(ctx, g.successor.Namespace, answer):
 		// Quotas come last in admission, and the dry run has counted the old pod too.
 		return slices.Concat(c.checkLimits(ctx, g), c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g))
 	}
@@ -74,10 +74,23 @@ func (c *checker) checkCreation(ctx context.Context, g *replicaGroup, answer err
 		return rule.readsUser && strings.Contains(answer.Error(), name)
 	})
 	isCertain := (isByRule && g.isFromTemplate && !mayAdmitController) || (!isByRule && apierrors.IsForbidden(answer))
-	if !isCertain {
+	if !isCertain || strings.Contains(answer.Error(), exceededQuota) { // a quota of another kind has counted the old pod too
 		f = unknownFinding("The dry run of a successor for %s has failed: %.400s. See whether its controller can create one.", ownerOf(g.pods[0]), answer)
 	}
 	return []finding{f}
+}
+
+const exceededQuota = "exceeded quota: "
+
+// namesResourceQuota reports whether the answer is about an exceeded ResourceQuota of the namespace. OpenShift has those words for other quotas too.
+func (c *checker) namesResourceQuota(ctx context.Context, namespace string, answer error) bool {
+	_, details, isQuota := strings.Cut(answer.Error(), exceededQuota)
+	if !isQuota {
+		return false
+	}
+	name, _, _ := strings.Cut(details, ",")
+	quotas, _ := c.objects.need(ctx, "ResourceQuotas", &corev1.ResourceQuotaList{}, namespace)
+	return quotas.byName[client.ObjectKey{Namespace: namespace, Name: name}] != nil
 }
 
 // checkMutations returns a finding if a rule may change a template's pod, and the dry run has not returned that pod.
@@ -141,7 +154,7 @@ func (c *checker) checkLimits(ctx context.Context, g *replicaGroup) (findings []
 		switch {
 		case why == "":
 		case len(quota.Spec.Scopes) > 0 || quota.Spec.ScopeSelector != nil:
-			findings = append(findings, unknownFinding("An evicted pod of %s cannot be created again if it is in the scope of a quota: %s. Check that quota.", ownerOf(g.pods[0]), why))
+			findings = append(findings, unknownFinding("A pod of %s cannot be created again if it is in the scope of a quota: %s. Check that quota.", ownerOf(g.pods[0]), why))
 		default:
 			findings = append(findings, refusedSuccessor(g, why))
 		}

@@ -117,6 +117,11 @@ func (c *checker) checkFields(g *replicaGroup, r *resident) []finding {
 			return slices.ContainsFunc(strings.Split(path, "."), func(name string) bool { return slices.Contains(nodeFields, name) })
 		})
 	}
+	if !c.nodesUnknown {
+		for _, name := range r.unlisted {
+			paths = append(paths, "the resource "+string(name))
+		}
+	}
 	if len(paths) == 0 {
 		return nil
 	}

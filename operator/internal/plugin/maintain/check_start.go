@@ -9,10 +9,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/model/podstate"
 	"assent.dev/assent/operator/internal/model/storage"
 )
@@ -44,6 +46,22 @@ func (c *checker) checkFit(r *resident) []finding {
 		return []finding{unknownFinding("No node can take the successor of pod %s now, and %s. Add a node, or make room on one.", nameOf(r), why)}
 	}
 	return []finding{blockingFinding("The successor of pod %s fits no node, since %s. Correct its requests, node selector or tolerations, or add a node.", nameOf(r), why)}
+}
+
+// checkNewName returns a finding if the pod needs a node of a certain name, and the upgrade replaces all such nodes.
+func (c *checker) checkNewName(r *resident) []finding {
+	if !c.replaces || c.nodesUnknown || (r.Spec.NodeSelector == nil && r.Spec.Affinity == nil) {
+		return nil
+	}
+	own := c.byName[r.node]
+	renamed := *own
+	renamed.Name = "new-" + own.Name
+	renamed.Labels = labels.Merge(own.Labels, labels.Set{corev1.LabelHostname: renamed.Name})
+	stays := func(n *corev1.Node) bool { return !c.includes(n) }
+	if !nodefit.Takes(own, r.Pod) || nodefit.Takes(&renamed, r.Pod) || c.findEligible(r, "stays", stays) != nil {
+		return nil
+	}
+	return []finding{unknownFinding("Pod %s selects its node by name, so its successor starts only if a new node gets that name. Select the node by another label.", nameOf(r))}
 }
 
 // checkAffinity returns a finding if the pod's successor has to run beside pods that no longer exist.
@@ -93,9 +111,35 @@ func startFailureOf(pod *corev1.Pod) string {
 	return ""
 }
 
+// neverStarts reports whether the pod is stuck before its start. The run does not wait for the successor of such a pod.
+func (c *checker) neverStarts(r *resident) bool {
+	return r.member == nil && r.Status.Phase == corev1.PodPending && (startFailureOf(r.Pod) != "" || c.isUnhealthy(r.Pod))
+}
+
+// failedPullOf returns a pod of any workload that cannot pull the image, or nil. A running pod may have it only from its node's cache.
+func (c *checker) failedPullOf(image string) *resident {
+	if c.failedPulls != nil {
+		return c.failedPulls[image]
+	}
+	c.failedPulls = map[string]*resident{}
+	for _, r := range c.residents {
+		for _, status := range slices.Concat(r.Status.InitContainerStatuses, r.Status.ContainerStatuses) {
+			if waiting := status.State.Waiting; waiting == nil || (waiting.Reason != "ErrImagePull" && waiting.Reason != "ImagePullBackOff") {
+				continue
+			}
+			for _, container := range containersOf(r.Pod) {
+				if container.Name == status.Name {
+					c.failedPulls[container.Image] = r
+				}
+			}
+		}
+	}
+	return c.failedPulls[image]
+}
+
 // checkSiblings returns a finding if a pod of the group's workload does not start, since a Ready pod's successor may fail alike.
 func (c *checker) checkSiblings(g *replicaGroup) []finding {
-	if !slices.ContainsFunc(g.pods, func(r *resident) bool { return podstate.Ready(r.Pod) }) {
+	if !g.hasReadyPod() {
 		return nil
 	}
 	for _, other := range c.byWorkload[g.pods[0].workloadID()] {
@@ -125,7 +169,10 @@ func (c *checker) checkStart(ctx context.Context, g *replicaGroup) []finding {
 		runsIt := func(r *resident) bool {
 			return podstate.Ready(r.Pod) && slices.ContainsFunc(containersOf(r.Pod), func(ran *corev1.Container) bool { return startsAlike(container, ran) })
 		}
-		switch {
+		switch other := c.failedPullOf(container.Image); {
+		case other != nil && other.workloadID() != first.workloadID():
+			findings = append(findings, unknownFinding("Pod %s cannot pull the image %s, and the successors of %s may not either. Check that the registry still has it.",
+				nameOf(other), container.Image, ownerOf(first)))
 		case container.ImagePullPolicy == corev1.PullNever && !c.allNodesList(first, container.Image):
 			findings = append(findings, unknownFinding("%s never pulls the image %s, and some nodes do not list it. Check that each node has it.", ownerOf(first), container.Image))
 		case first.hasNewTemplate && !slices.ContainsFunc(c.byWorkload[first.workloadID()], runsIt):
@@ -232,10 +279,10 @@ func (c *checker) checkReferences(ctx context.Context, g *replicaGroup, referenc
 		return nil
 	}
 	if !isCertain {
-		return []finding{unknownFinding("An evicted pod of %s may not start again, because no metadata shows %s. Check that with kubectl describe secret.",
+		return []finding{unknownFinding("A pod of %s may not start again, because no metadata shows %s. Check that with kubectl describe secret.",
 			ownerOf(g.pods[0]), listNames(missing))}
 	}
-	f := blockingFinding("An evicted pod of %s cannot start again, because %s does not exist. Create it again, or correct the pod's template.",
+	f := blockingFinding("A pod of %s cannot start again, because %s does not exist. Create it again, or correct the pod's template.",
 		ownerOf(g.pods[0]), listNames(missing))
 	if !g.isFromTemplate && g.pods[0].member == nil { // its operator may create the next pod without that reference
 		f = f.asUnknown()

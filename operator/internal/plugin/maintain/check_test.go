@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -177,7 +178,7 @@ func requireChecks(t *testing.T, cases map[string]checkCase) {
 func TestCheckCreation(t *testing.T) {
 	overQuota := func(hard string) func(*checked) {
 		return func(c *checked) {
-			c.creation = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("exceeded quota: limit"))
+			c.creation = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("exceeded quota: limit, requested: pods=1"))
 			c.addQuota("pods", hard, "3")
 		}
 	}
@@ -190,8 +191,15 @@ func TestCheckCreation(t *testing.T) {
 		"a quota with a scope": {func(c *checked) {
 			c.addQuota("memory", "1Gi", "0").Spec.Scopes = []corev1.ResourceQuotaScope{"Terminating"}
 		}, Unknown, "scope"},
-		"a quota that the pod fills":  {overQuota("3"), Ends, ""},
-		"a quota that was lowered":    {overQuota("2"), Blocks, "allows 2 of pods"},
+		"a quota that the pod fills": {overQuota("3"), Ends, ""},
+		"a quota that was lowered":   {overQuota("2"), Blocks, "allows 2 of pods"},
+		"a quota of another kind": {func(c *checked) {
+			c.creation = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("exceeded quota: team, requested: pods=1"))
+		}, Unknown, "exceeded quota: team"},
+		"a refused successor of an unready pod": {func(c *checked) {
+			makeUnready(c.pod)
+			c.addQuota("requests.memory", "1Gi", "0")
+		}, Unknown, "requires requests.memory"},
 		"Pod Security that it passes": {enforce("baseline"), Ends, ""},
 		"later Pod Security":          {enforce("restricted"), Blocks, "level restricted"},
 		"a deleted PriorityClass":     {func(c *checked) { c.pod.Spec.PriorityClassName = "high" }, Blocks, "PriorityClass high does not exist"},
@@ -293,6 +301,24 @@ func TestCheckStart(t *testing.T) {
 			}
 		}
 	}
+	failToStart := func(pod *corev1.Pod, reason string) {
+		waiting := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}
+		pod.Status = corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: []corev1.ContainerStatus{{State: waiting}}}
+	}
+	failingPull := func(image string) func(*checked) {
+		return func(c *checked) {
+			c.pod.Spec.Containers[0].Image = "web:1"
+			other := &c.addPods("other", 1, "b1")[0]
+			other.Spec.Containers[0].Image = image
+			failToStart(other, "ImagePullBackOff")
+		}
+	}
+	selecting := func(key, value string, replaces bool) func(*checked) {
+		return func(c *checked) {
+			c.pod.Spec.NodeSelector = map[string]string{key: value}
+			c.replaces = replaces
+		}
+	}
 	beside := func(app string) func(*checked) {
 		return func(c *checked) {
 			terms := []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelHostname, LabelSelector: selectingApp(app)}}
@@ -301,17 +327,26 @@ func TestCheckStart(t *testing.T) {
 		}
 	}
 	requireChecks(t, map[string]checkCase{
-		"an affinity to other pods":   {beside("cache"), Ends, ""},
-		"an affinity to itself":       {beside("web"), Ends, ""},
-		"an affinity to deleted pods": {beside("gone"), Blocks, "affinity selects no pod"},
-		"an image that each node has": {loadedOn(2), Ends, ""},
-		"an image that one node has":  {loadedOn(1), Unknown, "never pulls"},
-		"a ConfigMap":                 {func(c *checked) { c.useConfigMap("port") }, Ends, ""},
-		"a deleted key":               {func(c *checked) { c.useConfigMap("host") }, Blocks, "the key host of ConfigMap settings"},
-		"a Secret":                    {func(c *checked) { c.useSecret("login") }, Ends, ""},
-		"a deleted Secret":            {func(c *checked) { c.useSecret("old") }, Blocks, "Secret old does not exist"},
-		"a key of a Secret":           {func(c *checked) { c.useKeyOfSecret("password") }, Ends, ""},
-		"a renamed key of a Secret":   {func(c *checked) { c.useKeyOfSecret("root-password") }, Unknown, "the key root-password of Secret login"},
+		"a pod that has never started": {func(c *checked) {
+			c.useConfigMap("host")
+			failToStart(c.pod, "CreateContainerConfigError")
+		}, Ends, ""},
+		"an image that another pod cannot pull": {failingPull("web:1"), Unknown, "shop/other-0 cannot pull"},
+		"another image that cannot be pulled":   {failingPull("web:2"), Ends, ""},
+		"a host's name":                         {selecting(corev1.LabelHostname, "a1", false), Ends, ""},
+		"the name of a replaced host":           {selecting(corev1.LabelHostname, "a1", true), Unknown, "by name"},
+		"the zone of a replaced host":           {selecting(corev1.LabelTopologyZone, "a", true), Ends, ""},
+		"an affinity to other pods":             {beside("cache"), Ends, ""},
+		"an affinity to itself":                 {beside("web"), Ends, ""},
+		"an affinity to deleted pods":           {beside("gone"), Blocks, "affinity selects no pod"},
+		"an image that each node has":           {loadedOn(2), Ends, ""},
+		"an image that one node has":            {loadedOn(1), Unknown, "never pulls"},
+		"a ConfigMap":                           {func(c *checked) { c.useConfigMap("port") }, Ends, ""},
+		"a deleted key":                         {func(c *checked) { c.useConfigMap("host") }, Blocks, "the key host of ConfigMap settings"},
+		"a Secret":                              {func(c *checked) { c.useSecret("login") }, Ends, ""},
+		"a deleted Secret":                      {func(c *checked) { c.useSecret("old") }, Blocks, "Secret old does not exist"},
+		"a key of a Secret":                     {func(c *checked) { c.useKeyOfSecret("password") }, Ends, ""},
+		"a renamed key of a Secret":             {func(c *checked) { c.useKeyOfSecret("root-password") }, Unknown, "the key root-password of Secret login"},
 		"Secrets that cannot be listed": {func(c *checked) {
 			c.useSecret("login")
 			c.forbidden = "Secret"
@@ -407,24 +442,41 @@ func TestCheckLosses(t *testing.T) {
 			c.objects = append(c.objects, &batchv1.Job{ObjectMeta: inShop("web"), Spec: spec})
 		}
 	}
+	onExit := func(operator batchv1.PodFailurePolicyOnExitCodesOperator) batchv1.PodFailurePolicyRule {
+		codes := &batchv1.PodFailurePolicyOnExitCodesRequirement{Operator: operator, Values: []int32{42}}
+		return batchv1.PodFailurePolicyRule{Action: batchv1.PodFailurePolicyActionFailJob, OnExitCodes: codes}
+	}
 	disruptions := []batchv1.PodFailurePolicyOnPodConditionsPattern{{Type: corev1.DisruptionTarget}}
 	for name, test := range map[string]struct {
 		change func(*checked)
 		want   string
 	}{
-		"a Job without a retry":        {ofJob(0), "note: fails its Job"},
-		"a Job with a retry":           {ofJob(1), ""},
-		"a Job that ignores evictions": {ofJob(0, batchv1.PodFailurePolicyRule{Action: batchv1.PodFailurePolicyActionIgnore, OnPodConditions: disruptions}), ""},
-		"a pod with a controller":      {func(*checked) {}, ""},
-		"a bare pod":                   {func(c *checked) { c.pod.OwnerReferences = nil }, "note: deletes pod shop/web-0"},
+		"a Job without a retry":            {ofJob(0), "note: its Job"},
+		"a Job with a retry for each node": {ofJob(2), ""},
+		"a Job that may be evicted twice":  {ofJob(1), "note: its Job"},
+		"a Job with two pods": {func(c *checked) {
+			ofJob(2)(c)
+			c.addPods("web", 1, "a1")
+			c.Pods[1].Name = "web-1"
+			c.Pods[1].OwnerReferences = c.pod.OwnerReferences
+		}, "note: its Job"},
+		"a Job without a retry for an index": {func(c *checked) {
+			ofJob(100)(c)
+			c.objects[0].(*batchv1.Job).Spec.BackoffLimitPerIndex = new(int32(0))
+		}, "note: its Job"},
+		"a Job that fails on one exit code": {ofJob(6, onExit(batchv1.PodFailurePolicyOnExitCodesOpIn)), ""},
+		"a Job that fails on a signal":      {ofJob(6, onExit(batchv1.PodFailurePolicyOnExitCodesOpNotIn)), "note: its Job"},
+		"a Job that ignores evictions":      {ofJob(0, batchv1.PodFailurePolicyRule{Action: batchv1.PodFailurePolicyActionIgnore, OnPodConditions: disruptions}), ""},
+		"a pod with a controller":           {func(*checked) {}, ""},
+		"a bare pod":                        {func(c *checked) { c.pod.OwnerReferences = nil }, "note: deletes pod shop/web-0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newChecked()
 			c.flags = []string{"--force"}
 			test.change(c)
-			findings, err := (&Upgrade{Client: c.client()}).newChecker(c.survey(t)).checkNodes(t.Context(), []string{"a1"})
+			findings, err := (&Upgrade{Client: c.client()}).newChecker(c.survey(t)).checkNodes(t.Context(), []string{"a1", "b1"})
 			require.NoError(t, err)
-			requireFinding(t, test.want, findings)
+			requireFinding(t, test.want, slices.CompactFunc(findings, func(a, b finding) bool { return a.cause == b.cause }))
 			require.Equal(t, strings.Contains(test.want, "its Job"), verdictOf(findings) == Unknown)
 		})
 	}

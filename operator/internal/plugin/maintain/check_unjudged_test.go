@@ -41,14 +41,15 @@ func TestCheckFields(t *testing.T) {
 	const socket = "volumes: [{hostPath: {path: /run/a.sock, type: Socket}}]"
 	cases := map[string]checkCase{}
 	for spec, path := range map[string]string{
-		"readinessGates: [{conditionType: example.com/lb}]":                    "readinessGates",
-		"readinessGates: [{conditionType: assent.dev/in-service}]":             "",
-		"schedulerName: default-scheduler":                                     "",
-		"schedulingGroup: {podGroupName: a}":                                   "schedulingGroup",
-		"resourceClaims: [{name: gpu}]":                                        "resourceClaims",
-		"hostUsers: false":                                                     "hostUsers",
-		"volumes: [{ephemeral: {}}]":                                           "volumes.ephemeral",
-		"volumes: [{csi: {driver: a}}]":                                        "volumes.csi",
+		"readinessGates: [{conditionType: example.com/lb}]":                  "readinessGates",
+		"readinessGates: [{conditionType: assent.dev/in-service}]":           "",
+		"schedulerName: default-scheduler":                                   "",
+		"schedulingGroup: {podGroupName: a}":                                 "schedulingGroup",
+		"resourceClaims: [{name: gpu}]":                                      "resourceClaims",
+		"containers: [{resources: {requests: {example.com/gpu-memory: 1}}}]": "the resource example.com/gpu-memory",
+		"hostUsers: false":              "hostUsers",
+		"volumes: [{ephemeral: {}}]":    "volumes.ephemeral",
+		"volumes: [{csi: {driver: a}}]": "volumes.csi",
 		"volumes: [{projected: {sources: [{clusterTrustBundle: {path: a}}]}}]": "volumes.projected.sources.clusterTrustBundle",
 		"volumes: [{hostPath: {path: /a, type: DirectoryOrCreate}}]":           "",
 		socket:             "volumes.hostPath.type",
@@ -250,5 +251,38 @@ func TestCheckWebhookServers(t *testing.T) {
 			serve(c, "mesh", "a1", "web")
 			c.addPods("filler", 10, "b1")
 		}, Unknown, "may not come back"},
+	})
+}
+
+func TestCheckDaemons(t *testing.T) {
+	ofDaemonSet := func(replaces bool, change func(*checked)) func(*checked) {
+		return func(c *checked) {
+			c.replaces = replaces
+			c.pod.OwnerReferences[0].Kind = "DaemonSet"
+			change(c)
+			c.daemonSets = []appsv1.DaemonSet{{ObjectMeta: inShop("web"), Spec: appsv1.DaemonSetSpec{Template: corev1.PodTemplateSpec{Spec: c.pod.Spec}}}}
+		}
+	}
+	addQuota := func(c *checked) { c.addQuota("requests.memory", "1Gi", "0") }
+	requireChecks(t, map[string]checkCase{
+		"a ConfigMap":                   {ofDaemonSet(true, func(c *checked) { c.useConfigMap("port") }), Ends, ""},
+		"a deleted key":                 {ofDaemonSet(false, func(c *checked) { c.useConfigMap("host") }), Unknown, "the key host"},
+		"a later quota":                 {ofDaemonSet(false, addQuota), Ends, ""},
+		"a later quota, and a new node": {ofDaemonSet(true, addQuota), Unknown, "requires requests.memory"},
+	})
+}
+
+func TestCheckTermination(t *testing.T) {
+	stoppingIn := func(seconds int64, flags ...string) func(*checked) {
+		return func(c *checked) {
+			c.pod.Spec.TerminationGracePeriodSeconds = &seconds
+			c.flags = flags
+		}
+	}
+	requireChecks(t, map[string]checkCase{
+		"within the deadline":        {stoppingIn(600), Ends, ""},
+		"past the deadline":          {stoppingIn(7200), Unknown, "Raise --deadline"},
+		"a timeout of kubectl drain": {stoppingIn(600, "--timeout=5m"), Unknown, "--timeout"},
+		"within that timeout":        {stoppingIn(30, "--timeout=5m"), Ends, ""},
 	})
 }

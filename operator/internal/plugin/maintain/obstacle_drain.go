@@ -1,10 +1,12 @@
 package maintain
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 	appsv1 "k8s.io/api/apps/v1"
@@ -22,6 +24,8 @@ type drainOptions struct {
 	podSelector                                                  labels.Selector
 	// skipsTerminating is true if it does not wait for pods that have been terminating for long.
 	skipsTerminating bool
+	// timeout is 0 if it waits for ever.
+	timeout time.Duration
 }
 
 // parseDrainFlags reads the values of --drain-flag as kubectl does. It leaves all other flags to kubectl.
@@ -34,11 +38,17 @@ func parseDrainFlags(args []string) (drainOptions, error) {
 	flags.BoolVar(&o.deleteEmptyDirData, "delete-emptydir-data", false, "")
 	flags.BoolVar(&o.ignoreDaemonSets, "ignore-daemonsets", true, "") // maintain passes it before the user's flags
 	flags.BoolVar(&o.disableEviction, "disable-eviction", false, "")
+	flags.DurationVar(&o.timeout, "timeout", 0, "")
+	dryRun := flags.String("dry-run", "none", "")
+	flags.Lookup("dry-run").NoOptDefVal = "client"
 	podSelector := flags.String("pod-selector", "", "")
 	skipAfter := flags.Int("skip-wait-for-delete-timeout", 0, "")
 	err := flags.Parse(args)
 	if err != nil {
 		return o, fmt.Errorf("--drain-flag: %w; see: kubectl drain --help", err)
+	}
+	if *dryRun != "none" {
+		return o, errors.New("--drain-flag=--dry-run: your command would run for a node with its pods; give --dry-run to maintain itself")
 	}
 	o.skipsTerminating = *skipAfter > 0
 	o.podSelector, err = labels.Parse(*podSelector)

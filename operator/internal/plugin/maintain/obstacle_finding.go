@@ -48,6 +48,16 @@ func (f finding) asUnknown() finding {
 	return f
 }
 
+// allAsUnknown changes each blocking finding to one that may block.
+func allAsUnknown(findings []finding) []finding {
+	for i, f := range findings {
+		if f.Blocks {
+			findings[i] = f.asUnknown()
+		}
+	}
+	return findings
+}
+
 // about returns the finding with its node, and with the owners of the pods.
 func (f finding) about(node string, pods ...*resident) finding {
 	f.Node = node

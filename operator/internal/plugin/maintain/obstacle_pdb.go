@@ -44,6 +44,9 @@ func (s *survey) pdbFindingsOn(node string, startingIsUp bool) (findings []findi
 	oneOfThemBlocks := len(failed) == total && !slices.ContainsFunc(holds, func(h *pdbHold) bool { return isCertain(h) || h.wayOut() != nil })
 	for _, h := range holds {
 		if f := h.wayOut(); f != nil {
+			if f.Blocks && !isCertain(h) {
+				f = new(f.asUnknown())
+			}
 			findings = append(findings, f.about(node, h.pods...))
 			continue
 		}

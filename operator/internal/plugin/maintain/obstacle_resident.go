@@ -46,6 +46,8 @@ type resident struct {
 	volumesUnknown bool
 	// requests are those of the successor, and occupies those of the pod itself.
 	requests, occupies nodefit.Resources
+	// unlisted are the pod's nodefit.Unlisted resources, which requests does not have.
+	unlisted []corev1.ResourceName
 	// statefulSet is nil unless one controls the pod. If hasNewTemplate is true, Pod has the placement rules of its template.
 	statefulSet    *appsv1.StatefulSet
 	hasNewTemplate bool

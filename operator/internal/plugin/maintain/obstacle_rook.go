@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -21,6 +22,9 @@ import (
 // cephStatusMaxAge is a few times the minute after which Rook's operator writes Ceph's status again.
 const cephStatusMaxAge = 5 * time.Minute
 
+// rookIsSilent is the doubt about a CephCluster whose status is overdue.
+const rookIsSilent = "its operator has not reported Ceph's health in the last five minutes. Check that the operator runs."
+
 var rookAPI = schema.GroupVersion{Group: "ceph.rook.io", Version: "v1"}
 
 // cephCluster has the fields of a CephCluster that decide whether Rook replaces its PDB.
@@ -33,6 +37,14 @@ type cephCluster struct {
 		Mon struct {
 			Count int `json:"count"`
 		} `json:"mon"`
+		HealthCheck struct {
+			DaemonHealth struct {
+				Status struct {
+					Disabled bool            `json:"disabled"`
+					Interval metav1.Duration `json:"interval"`
+				} `json:"status"`
+			} `json:"daemonHealth"`
+		} `json:"healthCheck"`
 	} `json:"spec"`
 	Status struct {
 		Ceph struct {
@@ -79,11 +91,15 @@ func doubtAboutRook(ctx context.Context, objects *objectCache, b *policyv1.PodDi
 		pools, _ := read(kind)
 		return len(pools.byName) > 0
 	}
+	isOld := now.Sub(cluster.Status.Ceph.LastChecked.Time) > cephStatusMaxAge
+	reports := cluster.Spec.HealthCheck.DaemonHealth.Status
 	switch {
 	case !cluster.Spec.DisruptionManagement.ManagesPDBs:
 		return "managePodBudgets is off. Set spec.disruptionManagement.managePodBudgets."
-	case now.Sub(cluster.Status.Ceph.LastChecked.Time) > cephStatusMaxAge:
-		return "its operator has not reported Ceph's health in the last five minutes. Check that the operator runs."
+	case isOld && (reports.Disabled || reports.Interval.Duration > time.Minute):
+		return "its healthCheck reports Ceph's health rarely or never. See: ceph status"
+	case isOld:
+		return rookIsSilent
 	case cluster.Status.Ceph.Health != "HEALTH_OK":
 		return "Ceph's health is not HEALTH_OK, and Rook waits for clean placement groups after each node. See: ceph status"
 	case cluster.Spec.DisruptionManagement.PGHealthyRegex != "":
@@ -96,7 +112,8 @@ func doubtAboutRook(ctx context.Context, objects *objectCache, b *policyv1.PodDi
 	return ""
 }
 
-// rookFinding returns a note if Rook ends the hold, and else an unknown finding. It returns nil for any other PDB.
+// rookFinding returns a note if Rook ends the hold, a blocking finding if its operator is gone, and else an unknown one.
+// It returns nil for any other PDB.
 func (h *pdbHold) rookFinding() *finding {
 	t := h.rehearsals[0]
 	doubt, isRead := t.rookDoubts[h.pdb.Namespace]
@@ -119,6 +136,11 @@ func (h *pdbHold) rookFinding() *finding {
 	f := noteFinding("On node %s, PDB %s holds %s at first. Rook replaces it once the first OSD is down.", t.node, nameOf(h.pdb), listPods(h.pods))
 	if doubt != "" {
 		f = unknownFinding("PDB %s holds %s on node %s until Rook replaces it. Rook may not, because %s", nameOf(h.pdb), listPods(h.pods), t.node, doubt)
+	}
+	isOperator := func(pod corev1.Pod) bool { return pod.Labels[rookOperator.labels[0]] == rookOperator.value }
+	if doubt == rookIsSilent && !slices.ContainsFunc(t.podsIn[h.pdb.Namespace], isOperator) { // an operator in another namespace would report
+		f = blockingFinding("PDB %s holds %s on node %s until Rook replaces it. Rook's operator has no pod there, and no longer reports Ceph's health. Start the operator.",
+			nameOf(h.pdb), listPods(h.pods), t.node)
 	}
 	f.Owners = []string{ownerName("CephCluster", h.pdb.Namespace, metav1.GetControllerOfNoCopy(h.pdb).Name)}
 	return &f

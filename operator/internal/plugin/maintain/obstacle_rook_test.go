@@ -68,6 +68,15 @@ func TestRook(t *testing.T) {
 		"a stranded operator": {func(c *rook) { c.addPods("filler", 10, "b1") }, Unknown, "no Ready pod"},
 		"replaced nodes":      {func(c *rook) { c.replaces = true }, Unknown, "do not come back"},
 		"a team's PDB too":    {func(c *rook) { c.addPDB("rook-ceph-osd", 2, 1).Name = "team" }, Unknown, "CephCluster"},
+		"no operator, and an old status": {func(c *rook) {
+			c.Pods = c.Pods[1:]
+			c.Now = c.Now.Add(time.Hour)
+		}, Blocks, "Start the operator"},
+		"no operator, and no health check": {func(c *rook) {
+			c.Pods = c.Pods[1:]
+			c.Now = c.Now.Add(time.Hour)
+			c.cluster.Spec.HealthCheck.DaemonHealth.Status.Disabled = true
+		}, Unknown, "rarely or never"},
 		"an OSD is down": {func(c *rook) {
 			c.pdbs[0].Status.ExpectedPods = 3
 			c.pdbs[0].Status.DesiredHealthy = 2

@@ -92,6 +92,8 @@ func (s *scheduler) addPod(pod *corev1.Pod, r *resident) {
 	case r.node == "":
 		s.unscheduled = append(s.unscheduled, r)
 	case s.byName[r.node] != nil:
+		r.unlisted = nodefit.Unlisted(pod, s.byName[r.node])
+		r.requests = r.requests.Without(r.unlisted)
 		s.residents = append(s.residents, r)
 	}
 	s.byPod[pod] = r
@@ -353,9 +355,6 @@ func (s *scheduler) takesPod(n *corev1.Node, r *resident, m *moves) bool {
 // roomAfter returns the least share of a resource that the pod would leave free on the node, or a resource that is short.
 // Pods below the priority do not count.
 func (s *scheduler) roomAfter(r *resident, n *corev1.Node, priority int32, m *moves) (share float64, short corev1.ResourceName) {
-	if len(n.Status.Allocatable) == 0 { // the node has not reported its size
-		return 1, ""
-	}
 	return nodefit.Room{Size: s.allocatable[n.Name], Free: s.freeFor(priority, n), Planned: m.requested[n.Name]}.After(r.requests)
 }
 

@@ -83,6 +83,8 @@ func TestDrainRefusals(t *testing.T) {
 	t.Run("bad flags", func(t *testing.T) {
 		_, err := parseDrainFlags([]string{"--force=maybe"})
 		require.ErrorContains(t, err, "--drain-flag")
+		_, err = parseDrainFlags([]string{"--dry-run"})
+		require.ErrorContains(t, err, "with its pods")
 		_, err = parseDrainFlags([]string{"--pod-selector=a b"})
 		require.ErrorContains(t, err, "--drain-flag=--pod-selector")
 	})
