@@ -3,6 +3,10 @@
 //
 //	ASSENT_SEEDS=100 make test-integration PACKAGES=./test/suites/forecast TESTFLAGS=-v
 //
+// With the tag charts, it forecasts the upgrade of a healthy cluster with other people's charts, which stay outside the repository:
+//
+//	ASSENT_CHARTS=/folder make test-integration PACKAGES=./test/suites/forecast TESTFLAGS='-v -tags integration,charts -run TestCharts'
+//
 // ASSENT_SEEDS (4) is the number of clusters, and ASSENT_FIRST_SEED (1) the first seed. ASSENT_SEED runs one seed alone.
 // A seed decides the nodes, the workloads and the faults. The scheduler decides where the pods run, so a replay may differ in that.
 //

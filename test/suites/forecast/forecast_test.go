@@ -87,6 +87,8 @@ func startSite(t *testing.T) *site {
 
 // forecast is the JSON output of the dry run.
 type forecast struct {
+	Verdict  string
+	Waves    [][]string
 	Nodes    []struct{ Name, Drain string }
 	Findings []struct {
 		Blocks, Unknown bool
@@ -105,8 +107,12 @@ const (
 
 var exitCodes = map[string]int{saysEnds: 0, saysBlocks: 2, saysUnknown: 4}
 
-func (c *cluster) forecastOf(node, user string) forecast {
-	args := []string{"maintain", "--dry-run", "-o", "json", "--as", user, "-l", corev1.LabelHostname + "=" + node}
+// forecastOf selects the nodes by their host names, since the role view shows no other label.
+func (c *cluster) forecastOf(user string, nodes ...string) forecast {
+	args := []string{"maintain", "--dry-run", "-o", "json", "-l", fmt.Sprintf("%s in (%s)", corev1.LabelHostname, strings.Join(nodes, ","))}
+	if user != admin {
+		args = append(args, "--as", user)
+	}
 	for _, flag := range c.drainFlags {
 		args = append(args, "--drain-flag="+flag)
 	}
@@ -116,13 +122,20 @@ func (c *cluster) forecastOf(node, user string) forecast {
 	out, err := cmd.Output()
 	f := forecast{text: string(out)}
 	require.NoError(c, json.Unmarshal(out, &f), "%v: %s", err, &stderr)
-	require.Len(c, f.Nodes, 1, f.text)
-	require.Contains(c, exitCodes, f.verdict())
-	require.Equal(c, exitCodes[f.verdict()], cmd.ProcessState.ExitCode(), f.text)
+	require.Contains(c, exitCodes, f.Verdict)
+	require.Equal(c, exitCodes[f.Verdict], cmd.ProcessState.ExitCode(), f.text)
+	if len(nodes) == 1 {
+		require.Equal(c, []struct{ Name, Drain string }{{nodes[0], f.Verdict}}, f.Nodes, f.text)
+	}
 	return f
 }
 
-func (f forecast) verdict() string { return f.Nodes[0].Drain }
+func (l *layout) nodeNames() (names []string) {
+	for _, n := range l.nodes {
+		names = append(names, n.Name)
+	}
+	return names
+}
 
 // owners returns those that the forecast blames, or may blame.
 func (f forecast) owners() (owners []string) {
@@ -135,7 +148,7 @@ func (f forecast) owners() (owners []string) {
 }
 
 func (f forecast) contradicts(o outcome) bool {
-	return f.verdict() != saysUnknown && (f.verdict() == saysEnds) != (o.result == ends)
+	return f.Verdict != saysUnknown && (f.Verdict == saysEnds) != (o.result == ends)
 }
 
 // tally counts the drains of all clusters.
@@ -144,14 +157,34 @@ type tally struct {
 	// byForecast is indexed by forecast and outcome, and byWorkload by the kind of a pod on the node and a column.
 	byForecast, byWorkload map[[2]string]int
 	drains, unknown        int
+	// byUpgrade is indexed by user and forecast, and by the outcome of a whole upgrade.
+	byUpgrade map[[2]string]int
+	// upgrades and unknownUpgrades count an administrator's forecasts.
+	upgrades, unknownUpgrades int
+}
+
+func newTally() *tally {
+	return &tally{byForecast: map[[2]string]int{}, byWorkload: map[[2]string]int{}, byUpgrade: map[[2]string]int{}}
+}
+
+func (t *tally) addUpgrade(forecasts map[string]forecast, result string) {
+	t.Lock()
+	defer t.Unlock()
+	for user, f := range forecasts {
+		t.byUpgrade[[2]string{user + ": " + f.Verdict, result}]++
+	}
+	t.upgrades++
+	if forecasts[admin].Verdict == saysUnknown {
+		t.unknownUpgrades++
+	}
 }
 
 func (t *tally) addDrain(f forecast, o outcome, onNode, left []string) {
 	t.Lock()
 	defer t.Unlock()
 	t.drains++
-	t.byForecast[[2]string{f.verdict(), o.result}]++
-	if f.verdict() == saysUnknown {
+	t.byForecast[[2]string{f.Verdict, o.result}]++
+	if f.Verdict == saysUnknown {
 		t.unknown++
 	}
 	for _, kind := range onNode {
@@ -205,7 +238,7 @@ func TestForecast(t *testing.T) {
 	t.Run("with read rights", s.bindRolesInTurn)
 	t.Run("against real drains", func(t *testing.T) {
 		defer s.showOperators(t).removeAll()
-		results := &tally{byForecast: map[[2]string]int{}, byWorkload: map[[2]string]int{}}
+		results := newTally()
 		var running sync.WaitGroup
 		places := make(chan struct{}, clustersAtOnce)
 		for _, seed := range seeds(t) {
@@ -219,6 +252,7 @@ func TestForecast(t *testing.T) {
 		t.Logf("%d drains:\n%s\n%s", results.drains,
 			formatTable("forecast \\ drain", results.byForecast, ends, isRefused, neverEnds),
 			formatTable("pods on the node", results.byWorkload, "drains", "stayed for ever"))
+		t.Logf("all nodes in turn:\n%s", formatTable("forecast \\ upgrade", results.byUpgrade, ends, neverEnds))
 		// The share in a few clusters would depend on where the scheduler has put their pods.
 		const enoughDrains = 300
 		if results.drains >= enoughDrains {
@@ -229,30 +263,34 @@ func TestForecast(t *testing.T) {
 }
 
 // drainEachNode forecasts and drains one node after another. Each drain starts with the pods where the last one has left them.
+// Together they are an upgrade by kubectl drain, so it also compares them with a forecast of all nodes, and follows that order.
 func (c *cluster) drainEachNode(results *tally) {
 	defer c.removeAll()
 	c.addFaults()
-	for i, n := range c.nodes {
-		before := c.settle()
-		for c.releaseHeldPods(before) {
-			before = c.settle()
-		}
-		f := c.forecastOf(n.Name, reader)
-		onNode := before.podsWhere(func(pod *corev1.Pod) bool { return pod.Spec.NodeName == n.Name })
+	first := c.settleWithoutHeldPods()
+	ofAll := map[string]forecast{admin: c.forecastOf(admin, c.nodeNames()...)}
+	if first.placement() != "" { // that user sees only nodes with pods
+		ofAll[viewer] = c.forecastOf(viewer, c.nodeNames()...)
+	}
+	whole := outcome{result: ends}
+	for i, node := range slices.Concat(ofAll[admin].Waves...) {
+		before := c.settleWithoutHeldPods()
+		f := c.forecastOf(reader, node)
+		onNode := before.podsWhere(func(pod *corev1.Pod) bool { return pod.Spec.NodeName == node })
 		withFewerRights := f
-		if i == 1 && len(onNode) > 0 { // one node is enough, and that user sees only nodes with pods
-			withFewerRights = c.forecastOf(n.Name, viewer)
+		if i == 1 && len(onNode) > 0 { // one node is enough
+			withFewerRights = c.forecastOf(viewer, node)
 		}
-		o := c.drain(n.Name, before)
-		c.Logf("%s: forecast %s, and the drain %s", n.Name, f.verdict(), o.result)
+		o := c.drain(node, before)
+		c.Logf("%s: forecast %s, and the drain %s", node, f.Verdict, o.result)
 		evidence := fmt.Sprintf("%s\n%s\nbefore:\n%s\nafter:\n%s", f.text, o.output, c.describeState(before), c.describeState(c.read()))
-		if f.verdict() == saysUnknown {
+		if f.Verdict == saysUnknown {
 			c.Log(f.text)
 		}
 		if f.contradicts(o) {
-			c.Errorf("the forecast for %s is wrong: %s", n.Name, evidence)
+			c.Errorf("the forecast for %s is wrong: %s", node, evidence)
 		} else if withFewerRights.contradicts(o) {
-			c.Errorf("the forecast for %s with the role view is wrong: %s%s", n.Name, withFewerRights.text, evidence)
+			c.Errorf("the forecast for %s with the role view is wrong: %s%s", node, withFewerRights.text, evidence)
 		}
 		var stayed []*corev1.Pod
 		if o.result == neverEnds {
@@ -260,12 +298,32 @@ func (c *cluster) drainEachNode(results *tally) {
 		}
 		for _, pod := range stayed {
 			if !slices.Contains(f.owners(), c.ownerOf(pod)) {
-				c.Errorf("the forecast for %s does not name %s: %s", n.Name, c.ownerOf(pod), evidence)
+				c.Errorf("the forecast for %s does not name %s: %s", node, c.ownerOf(pod), evidence)
 			}
 		}
 		results.addDrain(f, o, c.kindsOf(onNode), c.kindsOf(stayed))
-		c.reopen(n.Name, before)
+		c.reopen(node, before)
+		if o.result != ends && whole.result == ends {
+			whole = outcome{result: neverEnds, output: evidence}
+		}
 	}
+	for user, f := range ofAll {
+		if f.contradicts(whole) {
+			c.Errorf("the forecast of all nodes for the %s is wrong: %s\n%s\nat first:\n%s", user, f.text, whole.output, c.describeState(first))
+		}
+	}
+	if ofAll[admin].Verdict == saysUnknown {
+		c.Logf("all nodes: forecast unknown, and the upgrade %s: %s", whole.result, ofAll[admin].text)
+	}
+	results.addUpgrade(ofAll, whole.result)
+}
+
+func (c *cluster) settleWithoutHeldPods() *snapshot {
+	s := c.settle()
+	for c.releaseHeldPods(s) {
+		s = c.settle()
+	}
+	return s
 }
 
 func (c *cluster) kindsOf(pods []*corev1.Pod) (kinds []string) {

@@ -88,12 +88,27 @@ var hazards = []hazard{
 		p.run("set resources statefulset app --requests=cpu=" + either(isHarmful, "17", "2"))
 		p.run("wait statefulset app --for=jsonpath={.status.observedGeneration}=2")
 	}},
-	{name: "an operator that replaces its PDB", cause: "osd", mayPass: true, add: func(p *pool, isHarmful bool) { p.addRook(!isHarmful) }},
+	{name: "an operator that replaces its PDB", cause: "osd", add: func(p *pool, isHarmful bool) { p.addRook(!isHarmful) }},
 	{name: "a readiness gate", cause: "app", mayPass: true, needsKubelet: true, needsStatefulSet: true, add: func(p *pool, isHarmful bool) {
 		p.run(`patch statefulset app --patch={"spec":{"template":{"spec":{` + either(isHarmful, `"readinessGates":[{"conditionType":"a.example.com/b"}]`, `"subdomain":"app"`) + `}}}}`)
 		p.run("wait statefulset app --for=jsonpath={.status.observedGeneration}=2")
 	}},
 }
+
+// brokenDaemonSet is damage that the upgrade itself does, as a new kernel may. No forecast can see it, so only the run is tried.
+var brokenDaemonSet = hazard{name: "a DaemonSet that is not back", cause: "/agent is not Ready on", add: func(p *pool, _ bool) {
+	p.apply(`{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {selector: {matchLabels: {app: agent}},
+  template: {metadata: {labels: {app: agent}}, spec: {nodeSelector: {%s: %s}, containers: [{name: main, image: v1}]}}}}`, clusterLabel, p.name)
+	p.run("rollout status daemonset agent")
+	p.reconcile = func() {
+		s := p.read()
+		for _, pod := range s.podsOf(&workload{name: "agent"}) {
+			if s.isCordoned(pod) && isReady(pod) {
+				p.patchStatus(pod, `{"conditions":[{"type":"Ready","status":"False"}]}`)
+			}
+		}
+	}
+}}
 
 // addRook adds two pods on each node that can run nowhere else, under a PDB that lets one be down. While Rook's operator runs, it drops
 // that PDB when one is down, and brings it back afterwards. It also writes Ceph's health into the CephCluster each minute.

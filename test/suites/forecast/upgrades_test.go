@@ -4,7 +4,6 @@ package forecast
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
@@ -14,7 +13,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -22,6 +20,9 @@ import (
 	"assent.dev/assent/test/harness/child"
 	"assent.dev/assent/test/harness/wait"
 )
+
+// notRun is the outcome of a harmful hazard that needs a kubelet.
+const notRun = "harmful, not run"
 
 // pool is three nodes with one pod of the workload app on each, and one hazard.
 type pool struct {
@@ -44,36 +45,36 @@ func (s *site) upgradeWholePools(t *testing.T) {
 		out, err := s.command(s.kubectl, strings.Fields(line)...).CombinedOutput()
 		require.NoError(t, err, "%s: %s", line, out)
 	}
-	var mu sync.Mutex
-	counts := map[[2]string]int{}
+	results := newTally()
 	var running sync.WaitGroup
 	places := make(chan struct{}, clustersAtOnce)
+	running.Go(func() {
+		t.Run(brokenDaemonSet.name, func(t *testing.T) { s.startPool(t, 0, brokenDaemonSet, true).upgrade() })
+	})
 	for _, seed := range seeds(t) {
 		places <- struct{}{}
 		running.Go(func() {
 			defer func() { <-places }()
 			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-				p := s.startPool(t, seed)
-				verdicts := map[string]string{admin: p.verdictFor(admin), reader: p.verdictFor(reader), viewer: p.verdictFor(viewer)}
-				p.upgrade()
-				mu.Lock()
-				defer mu.Unlock()
-				for user, verdict := range verdicts {
-					counts[[2]string{user + ": " + verdict, either(p.isHarmful, neverEnds, ends)}]++
-				}
+				p := s.startPool(t, seed, hazards[seed/2%len(hazards)], seed%2 == 1)
+				forecasts := map[string]forecast{admin: p.forecastFor(admin), reader: p.forecastFor(reader), viewer: p.forecastFor(viewer)}
+				results.addUpgrade(forecasts, p.upgrade())
 			})
 		})
 	}
 	running.Wait()
-	t.Logf("\n%s", formatTable("forecast \\ upgrade", counts, ends, neverEnds))
+	t.Logf("runs of maintain:\n%s", formatTable("forecast \\ upgrade", results.byUpgrade, ends, neverEnds, notRun))
+	if results.upgrades >= 2*len(hazards) {
+		require.LessOrEqual(t, 10*results.unknownUpgrades, results.upgrades, "more than one of an administrator's forecasts in ten is unknown")
+	}
 }
 
-func (s *site) startPool(t *testing.T, seed int) *pool {
+func (s *site) startPool(t *testing.T, seed int, h hazard, isHarmful bool) *pool {
 	l := &layout{random: rand.New(rand.NewPCG(uint64(seed), 1)), name: fmt.Sprint("pool", seed)}
 	for i := range 3 {
 		l.addNode(fmt.Sprintf("%s-n%d", l.name, i), l.name)
 	}
-	p := &pool{cluster: s.startCluster(t, l), hazard: hazards[seed/2%len(hazards)], isHarmful: seed%2 == 1, name: l.name, reconcile: func() {}}
+	p := &pool{cluster: s.startCluster(t, l), hazard: h, isHarmful: isHarmful, name: l.name, reconcile: func() {}}
 	t.Cleanup(func() { t.Logf("%s, harmful: %t", p.hazard.name, p.isHarmful) })
 	p.run("create priorityclass " + p.name + " --value=0")
 	p.run("create configmap settings")
@@ -123,21 +124,10 @@ func (p *pool) maintain(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// verdictFor requires a forecast that is not wrong, and that names the cause of a blocked upgrade.
-func (p *pool) verdictFor(user string) string {
-	cmd := p.maintain("--dry-run", "-o", "json")
-	if user != admin {
-		cmd.Args = append(cmd.Args, "--as", user)
-	}
-	if user == viewer { // that user sees no labels of nodes
-		cmd.Args[3] = fmt.Sprintf("%s in (%[2]s-n0, %[2]s-n1, %[2]s-n2)", corev1.LabelHostname, p.name)
-	}
-	stderr := &child.Buffer{}
-	cmd.Stderr = stderr
-	out, err := cmd.Output()
-	var f struct{ Verdict string }
-	require.NoError(p, json.Unmarshal(out, &f), "%v: %s", err, stderr)
-	require.Equal(p, exitCodes[f.Verdict], cmd.ProcessState.ExitCode(), "%s%s", out, stderr)
+// forecastFor requires a forecast that is not wrong, and that names the cause of a blocked upgrade.
+func (p *pool) forecastFor(user string) forecast {
+	f := p.forecastOf(user, p.nodeNames()...)
+	out := f.text
 	require.NotEqual(p, either(p.isHarmful, saysEnds, saysBlocks), f.Verdict, "%s: %s", user, out)
 	hasRights := user == admin || (user == reader && !p.needsDryRun)
 	isOpen := p.mayPass && p.isHarmful
@@ -145,15 +135,15 @@ func (p *pool) verdictFor(user string) string {
 		require.Equal(p, either(p.isHarmful, saysBlocks, saysEnds), f.Verdict, "%s: %s", user, out)
 	}
 	if f.Verdict == saysBlocks || (user == admin && p.isHarmful) {
-		require.Contains(p, string(out), p.cause)
+		require.Contains(p, out, p.cause)
 	}
-	return f.Verdict
+	return f
 }
 
-// upgrade runs maintain. The workload must keep two pods, and the exit code must be 0 only if it has all three at the end.
-func (p *pool) upgrade() {
+// upgrade runs maintain, and returns the outcome. The workload must keep two pods, and the exit code must be 0 only if it has all three at the end.
+func (p *pool) upgrade() string {
 	if p.needsKubelet && p.isHarmful {
-		return
+		return notRun
 	}
 	cmd := p.maintain("--exec", "true", "--deadline", either(p.isHarmful, "10s", "1h"))
 	out := &child.Buffer{}
@@ -178,9 +168,10 @@ func (p *pool) upgrade() {
 	require.Equal(p, p.isHarmful, run.Ended() != nil, out.String())
 	if p.isHarmful {
 		require.Contains(p, out.String(), p.cause)
-		return
+		return neverEnds
 	}
 	require.Equal(p, 3, p.readyPods(), out.String())
+	return ends
 }
 
 // answerMarks is Assent's operator on nodes without guarded pods.
