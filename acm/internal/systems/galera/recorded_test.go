@@ -60,6 +60,7 @@ func TestRecordedAnswers(t *testing.T) {
 		f := replay.Facts(t, "steady", nil)
 		require.Equal(t, []int{3, 3, 3}, []int{ct.Healthy(f), ct.CaughtUp(f), ct.Voters(f)})
 		require.Len(t, ct.Raw(f, "primary"), 3)
+		require.Positive(t, ct.Position(f))
 		require.Equal(t, false, ct.Raw(f, "split"))
 		require.Subset(t, ct.Raw(f, "members").(map[string]any)["db-0"], map[string]any{"weight": 1.0, "cluster_weight": 3.0})
 	})

@@ -142,3 +142,7 @@ func TestAMemberOfAPodIsCountedOnce(t *testing.T) {
 	require.Len(t, at(2, func(answers) {}).Members, 3, "its pod has got the label")
 	require.Len(t, at(3, silent).Members, 3)
 }
+
+func TestEachMemberHasAPosition(t *testing.T) {
+	require.Positive(t, ct.Position(replay.Facts(t, "steady", nil)))
+}

@@ -238,3 +238,7 @@ func TestTwoLocks(t *testing.T) {
 	})
 	t.Run("a former leader whose entry has expired", func(t *testing.T) { require.Equal(t, "db-0", ct.Leader(with(both[:1], both))) })
 }
+
+func TestEachMemberHasAPosition(t *testing.T) {
+	require.Positive(t, ct.Position(replay.Facts(t, "steady", nil)))
+}

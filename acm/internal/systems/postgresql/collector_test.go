@@ -189,3 +189,7 @@ func FuzzMessages(f *testing.F) {
 		require.Equal(t, (&messageChecker{}).scan(stream), err)
 	})
 }
+
+func TestEachMemberHasAPosition(t *testing.T) {
+	require.Positive(t, ct.Position(replay("").Facts(t, "steady", nil)))
+}

@@ -85,3 +85,7 @@ func TestAFailedWriteToDiskIsADiskError(t *testing.T) {
 	}
 	require.Empty(t, serverOf(askedWith(t, "aof_enabled:1\naof_last_bgrewrite_status:err")).DiskError, "the old log is whole")
 }
+
+func TestEachMemberHasAPosition(t *testing.T) {
+	require.Positive(t, ct.Position(replication("").Facts(t, "steady", nil)))
+}

@@ -38,6 +38,7 @@ func TestRecordedAnswersOfSentinels(t *testing.T) {
 		require.Equal(t, &facts.Shard{Leader: "redis-0", Replicas: all, InSync: all, MinInSync: 2}, f.Shards["redis"])
 		require.Equal(t, []int{3, 3, 3}, []int{ct.Healthy(f), ct.CaughtUp(f), ct.Voters(f)})
 		require.Len(t, f.Members["redis-0"].History, 1)
+		require.Positive(t, ct.Position(f))
 		require.Equal(t, f.Members["redis-0"].History, f.Members["redis-1"].History)
 	})
 	t.Run("a replica has taken over", func(t *testing.T) {

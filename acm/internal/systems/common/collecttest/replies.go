@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -177,3 +178,12 @@ func Leader(f *facts.Facts) string {
 
 // Raw returns the value of a key in the raw facts.
 func Raw(f *facts.Facts, key string) any { return f.Raw.(map[string]any)[key] }
+
+// Position returns the lowest position of any member.
+func Position(f *facts.Facts) int64 {
+	var all []int64
+	for _, m := range f.Members {
+		all = append(all, m.Position)
+	}
+	return slices.Min(all)
+}
