@@ -72,7 +72,7 @@ way_to_disk := "give it a PVC, or pin it to the node of its hostPath" if {
 	input.target.ephemeral == true
 } else := sprintf("mount a PVC at %s", [input.target.member.data_dir]) if {
 	input.target.member.data_dir
-} else := "turn its persistence on, with the files on its PVC"
+} else := "turn its persistence on, with the files on its PVC; if its arguments turn the log off, only snapshots count"
 
 # METADATA
 # title: Writes that are only in memory are saved first

@@ -126,11 +126,7 @@ func (l *layout) hasFlag(c container) bool {
 func (l *layout) dirsOf(c container, s Storage) (dirs []string, guessed bool) {
 	candidates := l.defaults
 	for _, source := range l.sources {
-		found := c.resolveVariable(string(source), len(c.Env))
-		if strings.HasPrefix(string(source), "-") {
-			found, _ = c.findFlag(string(source))
-		}
-		known, _, hasVariable := strings.Cut(found.Text, "$")
+		known, _, hasVariable := strings.Cut(c.textOf(source), "$")
 		if !path.IsAbs(known) {
 			continue
 		}
@@ -146,4 +142,13 @@ func (l *layout) dirsOf(c container, s Storage) (dirs []string, guessed bool) {
 		best = slices.IndexFunc(candidates, func(dir string) bool { return s.KindAt(dir) != "" })
 	}
 	return []string{candidates[max(best, 0)]}, true
+}
+
+// textOf returns the text of an argument or a variable, or "".
+func (c container) textOf(source Source) string {
+	if strings.HasPrefix(string(source), "-") {
+		found, _ := c.findFlag(string(source))
+		return found.Text
+	}
+	return c.resolveVariable(string(source), len(c.Env)).Text
 }

@@ -20,6 +20,8 @@ const (
 	HostPath VolumeKind = "hostPath"
 	// Expendable is a generic ephemeral volume, or a volume that expendableAnnotation lists.
 	Expendable VolumeKind = "expendable"
+	// ImageVolume is a VOLUME of the image within a lasting volume. Whether it hides that folder depends on the container runtime.
+	ImageVolume VolumeKind = "image"
 )
 
 // expendableAnnotation is cluster-autoscaler's. It lists the emptyDir and hostPath volumes whose content may be lost.
@@ -33,6 +35,14 @@ type Storage struct {
 	Dirs []string `json:"d,omitempty"`
 	// Guessed is true if Dirs is a default of the image, which a configuration file may have changed.
 	Guessed bool `json:"g,omitempty"`
+	// Logs are the directories that the spec names for the database's log, and LogFolders its usual folders within Dirs.
+	// A database does not report them, and cannot start without them.
+	Logs       []string `json:"l,omitempty"`
+	LogFolders []string `json:"f,omitempty"`
+	// InMemory is true if an argument keeps all data in memory.
+	InMemory bool `json:"i,omitempty"`
+	// IgnoresLog is true if Redis starts without reading its append-only file, whatever CONFIG SET has changed since.
+	IgnoresLog bool `json:"a,omitempty"`
 }
 
 // StorageOf reads a pod, or the template of a StatefulSet.
@@ -52,7 +62,11 @@ func StorageOf(pod *corev1.Pod) Storage {
 	case path.IsAbs(declared):
 		s.Dirs = strings.Split(declared, ",")
 	case layout != nil:
+		s.addImageVolume(server.Image)
 		s.Dirs, s.Guessed = layout.dirsOf(server, s)
+	}
+	if layout != nil {
+		s.addLogsAndModes(server, layout.images[0])
 	}
 	return s
 }
@@ -152,7 +166,7 @@ func (s Storage) KindAt(dir string) VolumeKind {
 }
 
 // LostDir returns a directory of the data that is on no lasting volume, or "". The directories that the database has reported take
-// precedence over Dirs. certain is false for an image's default that is on no volume at all.
+// precedence over Dirs. certain is false for an image's default that is on no volume at all, and for an image's VOLUME.
 func (s Storage) LostDir(reported []string) (dir string, certain bool) {
 	dirs := slices.DeleteFunc(slices.Clone(reported), func(dir string) bool { return !path.IsAbs(dir) })
 	guessed := false
@@ -162,8 +176,17 @@ func (s Storage) LostDir(reported []string) (dir string, certain bool) {
 	}
 	for _, dir := range dirs {
 		if kind := s.KindAt(dir); kind != Lasting {
-			return dir, !guessed || kind != ""
+			return dir, kind != ImageVolume && (!guessed || kind != "")
 		}
+	}
+	logs := slices.Clone(s.Logs)
+	for _, dir := range dirs {
+		for _, folder := range s.LogFolders {
+			logs = append(logs, path.Join(dir, folder))
+		}
+	}
+	if at := slices.IndexFunc(logs, func(dir string) bool { return s.KindAt(dir) != Lasting }); at >= 0 {
+		return logs[at], true
 	}
 	return "", true
 }

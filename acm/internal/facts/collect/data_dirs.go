@@ -96,6 +96,9 @@ func (d dataDirs) askMembers(ctx context.Context, locator collectorapi.Locator, 
 func compareWithMounts(m *facts.Member, p *facts.Pod, reported []string) {
 	dir, certain := p.Storage.LostDir(reported)
 	switch {
+	case p.Storage.InMemory:
+		m.Persists = new(false)
+		delete(m.Unknown, "persists")
 	case m.Persists != nil && m.DataDir == "":
 	case len(p.Storage.Dirs) == 0 && !slices.ContainsFunc(reported, path.IsAbs):
 		// A PVC may be for backups or logs, wherever it is mounted.
@@ -105,6 +108,9 @@ func compareWithMounts(m *facts.Member, p *facts.Pod, reported []string) {
 		m.Persists = new(false)
 		m.DataDir = fmt.Sprintf("%.200s", dir)
 		delete(m.Unknown, "persists")
+	case p.Storage.KindAt(dir) == connection.ImageVolume:
+		doubtPersistence(m, fmt.Sprintf("%.200s is a VOLUME of its image, which hides the PVC under containerd, so save the data and mount the PVC there; "+
+			"CRI-O hides nothing", dir))
 	default:
 		doubtPersistence(m, fmt.Sprintf("its image keeps the data in %.200s, which is on no volume", dir))
 	}

@@ -50,6 +50,12 @@ func TestDataDirs(t *testing.T) {
 		"refused, default on the PVC":     {spec: onPVC},
 		"refused, default on no volume":   {spec: unmounted, unknown: true},
 
+		"a log beside the reported directory": {spec: connection.Storage{Logs: []string{"/wal"}}, reported: []string{"/data/kept"}, lost: "/wal"},
+		"a VOLUME of the image": {
+			spec:     connection.Storage{Mounts: map[string]connection.VolumeKind{"/pg": connection.Lasting, "/pg/data": connection.ImageVolume}},
+			reported: []string{"/pg/data"}, unknown: true,
+		},
+
 		"unknown image, a PVC for backups":       {spec: unknownImage("/data/backups", "/srv/db"), unknown: true},
 		"unknown image, a PVC at a usual place":  {spec: unknownImage("/data", "/tmp"), unknown: true},
 		"unknown image that names its directory": {spec: unknownImage("/srv", "/data"), reported: []string{"/srv/db"}},
@@ -61,6 +67,9 @@ func TestDataDirs(t *testing.T) {
 			require.Equal(t, c.unknown, m.Unknown["persists"] != "")
 		})
 	}
+	t.Run("all data is in memory", func(t *testing.T) {
+		require.Equal(t, new(false), collect(&dataDirs{}, "a", connection.Storage{Dirs: onPVC.Dirs, InMemory: true}, new(true)).Persists)
+	})
 	t.Run("the answer counts while that pod is silent", func(t *testing.T) {
 		last := &dataDirs{}
 		collect(last, "a", onPVC, new(true), "/data/db")

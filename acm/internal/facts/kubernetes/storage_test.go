@@ -40,6 +40,10 @@ func TestWhereTheSpecHasTheData(t *testing.T) {
 		onHost   = `containers: [{name: db, volumeMounts: [{name: data, mountPath: /data}]}], volumes: [{name: data, hostPath: {path: /srv/db}}]`
 		pgMounts = `volumeMounts: [{name: data, mountPath: /var/lib/postgresql/}, {name: kept, mountPath: /backup}]`
 	)
+	withMounts := func(image, pvcAt, emptyDirAt string) string {
+		mounts := `[{name: kept, mountPath: ` + pvcAt + `}, {name: data, mountPath: ` + emptyDirAt + `}]`
+		return `spec: {containers: [{name: db, image: "` + image + `", volumeMounts: ` + mounts + `}], ` + both + `}`
+	}
 	type where struct {
 		lost, local        string
 		guessed, ephemeral bool
@@ -74,8 +78,23 @@ func TestWhereTheSpecHasTheData(t *testing.T) {
 		"only an emptyDir": {
 			`spec: {containers: [{name: db, volumeMounts: [{name: data, mountPath: /x}]}], ` + both + `}`, where{local: "emptyDir", ephemeral: true},
 		},
-		"a hostPath":        {`spec: {` + onHost + `}`, where{local: "hostPath", ephemeral: true}},
-		"a pinned hostPath": {`spec: {nodeSelector: {kubernetes.io/hostname: n1}, ` + onHost + `}`, where{}},
+		"a log in an emptyDir, by a variable": {
+			`spec: {containers: [{name: db, image: "postgres:17", env: [{name: PGDATA, value: /backup/pg}, {name: POSTGRES_INITDB_WALDIR, value: /var/lib/postgresql/wal}], ` +
+				pgMounts + `}], ` + both + `}`, where{lost: "/var/lib/postgresql/wal", local: "emptyDir"},
+		},
+		"a log in an emptyDir, by an argument": {
+			`spec: {containers: [{name: db, image: etcd, args: [--data-dir=/backup, --wal-dir=/var/lib/postgresql], ` + pgMounts + `}], ` + both + `}`,
+			where{lost: "/var/lib/postgresql", local: "emptyDir"},
+		},
+		"a log on the PVC":                  {`spec: {containers: [{name: db, image: etcd, args: [--data-dir=/backup, --wal-dir=/backup/wal], ` + pgMounts + `}], ` + both + `}`, where{}},
+		"an emptyDir over the log's folder": {withMounts("redis", "/data", "/data/appendonlydir"), where{lost: "/data/appendonlydir", local: "emptyDir"}},
+		"an emptyDir over another folder":   {withMounts("postgres:17", "/var/lib/postgresql/data", "/var/lib/postgresql/data/pg_stat_tmp"), where{}},
+		"a PVC above the image's VOLUME":    {withMounts("docker.io/library/postgres:15-alpine", "/var/lib/postgresql", "/tmp"), where{lost: "/var/lib/postgresql/data", guessed: true}},
+		"the same for MongoDB":              {withMounts("mongo:8", "/data", "/tmp"), where{lost: "/data/db", guessed: true}},
+		"a version with another VOLUME":     {withMounts("postgres:18", "/var/lib/postgresql", "/tmp"), where{}},
+		"an image without that VOLUME":      {withMounts("mongodb/mongodb-community-server:8", "/data", "/tmp"), where{}},
+		"a hostPath":                        {`spec: {` + onHost + `}`, where{local: "hostPath", ephemeral: true}},
+		"a pinned hostPath":                 {`spec: {nodeSelector: {kubernetes.io/hostname: n1}, ` + onHost + `}`, where{}},
 		"a hostPath that may be lost": {
 			`{metadata: {annotations: {cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: data}}, spec: {` + onHost + `}}`, where{ephemeral: true},
 		},
@@ -122,5 +141,18 @@ status: {containerStatuses: [{name: first, state: {waiting: {reason: CrashLoopBa
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, c.stopped, factsOfTrimmed(t, "spec: {containers: ["+c.containers+"]}"+firstFails+c.metadata).Stopped)
 		})
+	}
+}
+
+func TestArgumentsThatKeepNoData(t *testing.T) {
+	for container, want := range map[string][2]bool{
+		`image: hashicorp/consul, args: [agent, -dev]`:                   {true, false},
+		`image: hashicorp/vault, command: [sh, -c, "vault server -dev"]`: {true, false},
+		`image: hashicorp/vault, args: [server, -config=/etc/vault-dev]`: {false, false},
+		`image: redis, args: [--save, "", --appendonly, "no"]`:           {false, true},
+		`image: redis, args: [--save, "", --appendonly, "yes"]`:          {false, false},
+	} {
+		s := factsOfTrimmed(t, `spec: {containers: [{name: db, `+container+`}]}`).Storage
+		require.Equal(t, want, [2]bool{s.InMemory, s.IgnoresLog}, container)
 	}
 }

@@ -47,11 +47,12 @@ func (a access) readReplication(ctx context.Context, c *client.Client, p *facts.
 	if err != nil {
 		return nil, err
 	}
-	r.LostDir, err = client.LostDir(ctx, c, p)
+	isEmptied, dir, err := client.EmptiedByRestart(ctx, c, p)
 	if err != nil {
 		return nil, err
 	}
-	r.Volatile = r.Volatile || r.LostDir != ""
+	r.LostDir = dir
+	r.Volatile = r.Volatile || isEmptied
 	login, err := a.secrets.To(address).Whole()
 	r.ConnectionSettings = [3]any{login, a.secrets.Encrypts(address), p.Annotations[portAnnotation]}
 	return r, err

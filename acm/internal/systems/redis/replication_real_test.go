@@ -15,6 +15,7 @@ import (
 	ct "assent.dev/assent/acm/internal/systems/common/collecttest"
 	"assent.dev/assent/acm/internal/systems/common/replicas/replicastest"
 	"assent.dev/assent/acm/internal/systems/redis/client"
+	"assent.dev/assent/operator/api/connection"
 	installed "assent.dev/assent/test/harness/servers"
 )
 
@@ -93,4 +94,22 @@ func TestRealReplicasCopyTheEmptinessOfAPrimaryThatWritesNothing(t *testing.T) {
 
 	do(1, "REPLICAOF", "NO", "ONE")
 	require.Contains(t, c.Collect(pods).Members["db-1"].History, after["db-0"].History[0], "a promoted replica continues its history")
+}
+
+func TestRealSettingsThatARestartIgnores(t *testing.T) {
+	c, do := realReplication(t, ct.Need(t, "redis-server"), "no")
+	secrets, _ := ct.Login(t, "", replicastest.Password)
+	c.Collector = replication(secrets).Recorder(t)
+	c.Start(0)
+	pods := c.Pods(0)
+	pods.Pods().Get("db-0").Storage = connection.Storage{Mounts: map[string]connection.VolumeKind{filepath.Dir(t.TempDir()): connection.Lasting}, IgnoresLog: true}
+	c.Until("a primary", pods, func(f *facts.Facts) bool { return ct.Leader(f) == "db-0" })
+	persists := func(setting ...any) bool {
+		do(0, append([]any{"CONFIG", "SET"}, setting...)...)
+		return *c.Collect(pods).Members["db-0"].Persists
+	}
+	require.False(t, persists("appendonly", "yes"), "its arguments turn the log off again")
+	require.True(t, persists("save", "3600 1"))
+	require.True(t, persists("appendonly", "no"))
+	require.False(t, persists("shutdown-on-sigterm", "nosave"))
 }

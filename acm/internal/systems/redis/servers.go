@@ -47,7 +47,7 @@ func askProcess[T any](
 // serverAnswer is a pointer to an answer that includes a client.Server.
 type serverAnswer[T any] interface {
 	*T
-	SetLostDir(string)
+	SetEmptied(dir string)
 }
 
 // askServers calls query for the server of each pod. A server that writes to no lasting volume counts as one that writes nothing.
@@ -60,9 +60,9 @@ func askServers[T any, A serverAnswer[T]](
 			if err != nil {
 				return nil, err
 			}
-			dir, err := client.LostDir(ctx, c, p)
-			if dir != "" {
-				A(answer).SetLostDir(dir)
+			isEmptied, dir, err := client.EmptiedByRestart(ctx, c, p)
+			if isEmptied {
+				A(answer).SetEmptied(dir)
 			}
 			return answer, err
 		})

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"strconv"
+	"strings"
 	"time"
 
 	"assent.dev/assent/acm/internal/model/facts"
@@ -17,7 +18,13 @@ func (s *Server) askSnapshots(ctx context.Context, c *Client) error {
 	}
 	s.noSnapshots = settings["save"] == ""
 	s.Volatile = s.writesNothing(settings["save"])
-	return nil
+	if s.Volatile || !s.hasNoLog() {
+		return nil
+	}
+	// With nosave, each write since the last snapshot is lost at a stop (redis.conf, shutdown-on-sigterm).
+	settings, err = c.ConfigGet(ctx, "shutdown-on-sigterm").Result()
+	s.Volatile = strings.Contains(settings["shutdown-on-sigterm"], "nosave")
+	return err
 }
 
 // writesNothing reports whether there is neither a log nor, by the setting save, snapshots.
@@ -114,22 +121,27 @@ func (s *Server) number(field string) int64 {
 	return n
 }
 
-// LostDir returns the directory of the server's files if that is on no lasting volume, although its pod has one. Otherwise it returns "".
+// EmptiedByRestart reports whether the server's pod has a lasting volume in vain. If its files are elsewhere, dir is their directory.
 // Where CONFIG is refused, the pod's spec counts.
-func LostDir(ctx context.Context, c *Client, p *facts.Pod) (string, error) {
+func EmptiedByRestart(ctx context.Context, c *Client, p *facts.Pod) (isEmptied bool, dir string, _ error) {
 	if !p.Storage.Has(connection.Lasting) {
-		return "", nil
+		return false, "", nil
 	}
 	settings, err := c.ConfigGet(ctx, "dir").Result()
 	if err != nil && !IsServerError(err) {
-		return "", err
+		return false, "", err
 	}
-	dir, _ := p.Storage.LostDir([]string{settings["dir"]})
-	return dir, nil
+	dir, _ = p.Storage.LostDir([]string{settings["dir"]})
+	if dir != "" || err != nil || !p.Storage.IgnoresLog {
+		return dir != "", dir, nil
+	}
+	// Such a server loads only a snapshot (server.c, loadDataFromDisk), and writes none at its stop without save points.
+	settings, err = c.ConfigGet(ctx, "save").Result()
+	return err == nil && settings["save"] == "", "", err
 }
 
-// SetLostDir notes that a restart empties the server, whatever its settings are.
-func (s *Server) SetLostDir(dir string) {
+// SetEmptied notes that a restart empties the server, whatever its settings are. dir is that of EmptiedByRestart.
+func (s *Server) SetEmptied(dir string) {
 	s.Volatile = true
 	s.LostDir = dir
 }
