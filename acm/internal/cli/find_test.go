@@ -43,6 +43,11 @@ func TestFindSubjects(t *testing.T) {
 		require.Contains(t, out, "redis: ok")
 		require.Contains(t, out, "policy.yaml")
 	})
+	t.Run("a folder that has lost its rules", func(t *testing.T) {
+		dir := folderWith(t, map[string]string{"policy.yaml": plainPolicy + "  rego: " + regoInFolder + "\n"})
+		requireOutput(t, 1, "restore the Rego files", "policy", dir)
+		requireOutput(t, 1, "restore the Rego files", "test", dir)
+	})
 	t.Run("a shared rule that no Policy reads", func(t *testing.T) {
 		const keeps = `deny contains {"code": "shop.keep", "message": "keep"} if input.operation.leaves` + "\n"
 		dir := folderWith(t, map[string]string{

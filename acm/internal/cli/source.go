@@ -65,6 +65,9 @@ func readSourceIn(r repository, f bundle.Folder) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
+	if isMarked && !s.rego.HasFileOfRules() {
+		return nil, fmt.Errorf("%s says that its rules are %s, which has none; restore the Rego files, or remove the line `rego:` if no rule is to stay", s.policyFile(), regoInFolder)
+	}
 	if (s.rego.Rules != "" && written.Spec.Rego != "") || (s.rego.Tests != "" && written.Spec.Tests != "") {
 		return nil, fmt.Errorf("%s has spec.rego or spec.tests, and its folder has such files too; move that Rego into a file", s.policyFile())
 	}

@@ -13,7 +13,7 @@ import (
 // checkTeamRules warns of a Policy's Rego that has no rule, or that does not change the extended bundle as it seems to.
 func (l *linter) checkTeamRules() {
 	if l.Modules[bundle.InlineRules] != nil && !l.hasOwnOutput() {
-		l.warnings.AddOnce(&ast.Location{File: bundle.InlineRules}, "it has no rule deny, defer or warn, so it holds no step; in YAML, write `rego: |` to keep the line breaks")
+		l.warnings.AddOnce(&ast.Location{File: bundle.InlineRules}, "it has no rule deny, defer or warn, so it holds no step; rename the rule, or if YAML has joined its lines, write `rego: |`")
 	}
 	for _, r := range l.rules {
 		if !compile.IsOfPolicy(r.Module) || !l.InRoot(r.Module) {

@@ -151,6 +151,11 @@ func ReadPolicyRego(c *bundle.Content, f bundle.Folder, top string) (*PolicyRego
 	return r, nil
 }
 
+// HasFileOfRules reports whether the folder has Rego of its own that is no test. That of a Policy without rules has only a package.
+func (r *PolicyRego) HasFileOfRules() bool {
+	return slices.ContainsFunc(r.own, func(f regoFile) bool { return !f.isTest() })
+}
+
 // readOwn sets own and Root, and returns the folder's other Rego files.
 func (r *PolicyRego) readOwn(folder bundle.Folder) (others []regoFile, _ error) {
 	files, err := filesBelow(folder.Path)
