@@ -16,8 +16,7 @@ import (
 func dataMishaps() []Mishap {
 	return []Mishap{
 		{"in-memory", labeledSample("nats").withStreamInMemory(), func(r *Run) []Life {
-			// The leader does not wait for a denied server, which may then lead when it is restarted last.
-			return []Life{{"a stream in memory holds its server until it has replicas", r.holdsStreamInMemory, 2}}
+			return []Life{{"a stream in memory holds its server until it has replicas", r.holdsStreamInMemory, 1}}
 		}},
 		{"snapshots", labeledSample("redis-replication").withSnapshots(), func(r *Run) []Life {
 			return []Life{
@@ -79,6 +78,8 @@ func (r *Run) holdsStreamInMemory(ctx context.Context) error {
 	if _, err := r.awaitFinding(ctx, hold); err != nil {
 		return err
 	}
+	// The leader does not wait for a denied server, which may then lead when it is restarted last.
+	r.extraElections = 1
 	const replicated = `{"name": "writes", "subjects": ["writes"], "storage": "memory", "num_replicas": 3}`
 	err := until(ctx, "the stream to get replicas", func(ctx context.Context) error {
 		member := r.rec.Addresses(r.app.Port)["nats-0"]

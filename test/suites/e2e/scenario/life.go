@@ -68,9 +68,10 @@ func (r *Run) Live(ctx context.Context, l Life) error {
 		down = "all"
 	}
 	r.parts = append(r.parts, part{result, l.Name, down, time.Since(begun), report.Acknowledged - written, r.Moves(), r.outage})
-	if r.app.AnyLeads || r.app.Elects && len(result.StoppedLeading) == 1 {
+	if r.app.AnyLeads || r.app.Elects && len(result.StoppedLeading) <= 1+r.extraElections {
 		result.StoppedLeading = nil
 	}
+	r.extraElections = 0
 	if r.outage {
 		r.outage, result.Spare, result.Leaderless = false, 0, 0
 	}

@@ -184,7 +184,9 @@ type Run struct {
 	// outage: in this part all members were lost on purpose, so nobody is blamed for the majority.
 	// stopped: the user stopped them, so nobody is blamed for who went when, either.
 	outage, stopped bool
-	resumed         Resumed
+	// extraElections is how many leaders beyond one the present life may stop.
+	extraElections int
+	resumed        Resumed
 	// restarted counts the pods that the take-over or the way back restarted.
 	restarted int
 	// parts of a life that have run.
