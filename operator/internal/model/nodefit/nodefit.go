@@ -11,8 +11,12 @@ import (
 	"assent.dev/assent/operator/internal/model/storage"
 )
 
-// pressureTaints keep new pods off a node that is Ready.
-var pressureTaints = []string{corev1.TaintNodeMemoryPressure, corev1.TaintNodeDiskPressure, corev1.TaintNodePIDPressure, corev1.TaintNodeNetworkUnavailable}
+var (
+	// mirroredTaints only repeat a cordon or the condition Ready.
+	mirroredTaints = []string{corev1.TaintNodeUnschedulable, corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable}
+	// shutdownTaints are set on a node that is down.
+	shutdownTaints = []string{corev1.TaintNodeOutOfService, "node.cloudprovider.kubernetes.io/shutdown"}
+)
 
 // IsOpen reports whether the node is Ready, and neither cordoned nor marked.
 func IsOpen(n *corev1.Node) bool {
@@ -26,10 +30,11 @@ func Takes(n *corev1.Node, pod *corev1.Pod, volumes ...*corev1.PersistentVolume)
 
 // ToleratesNode reports whether the node's taints admit the pod, apart from those of a cordon and of a node that is not Ready.
 func ToleratesNode(n *corev1.Node, pod *corev1.Pod) bool {
-	isUnderPressure := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
-		return slices.Contains(pressureTaints, t.Key) && nodestate.TaintRepels(t, pod.Spec.Tolerations)
+	isRepelled := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
+		endsOnceOpen := slices.Contains(mirroredTaints, t.Key) || (slices.Contains(shutdownTaints, t.Key) && !nodestate.Ready(n))
+		return !endsOnceOpen && nodestate.TaintRepels(t, pod.Spec.Tolerations)
 	})
-	return !isUnderPressure && len(nodestate.ClosingTaints(n.Spec.Taints, pod.Spec.Tolerations)) == 0
+	return !isRepelled && len(nodestate.ClosingTaints(n.Spec.Taints, pod.Spec.Tolerations)) == 0
 }
 
 // ToleratesCordon reports whether the scheduler may put the pod on a cordoned node.

@@ -15,14 +15,20 @@ func TestTakes(t *testing.T) {
 		change        func(*corev1.Node)
 		now, onceOpen bool
 	}{
-		"an open node":      {func(*corev1.Node) {}, true, true},
-		"a cordon":          {func(n *corev1.Node) { n.Spec.Unschedulable = true }, false, true},
-		"not Ready":         {func(n *corev1.Node) { n.Status.Conditions = nil }, false, true},
-		"other labels":      {func(n *corev1.Node) { n.Labels = nil }, false, false},
-		"a taint":           {taint("gpu", corev1.TaintEffectNoSchedule), false, false},
-		"a tolerated taint": {taint("db", corev1.TaintEffectNoSchedule), true, true},
-		"a preference":      {taint("gpu", corev1.TaintEffectPreferNoSchedule), true, true},
-		"a full disk":       {taint(corev1.TaintNodeDiskPressure, corev1.TaintEffectNoSchedule), false, false},
+		"an open node":         {func(*corev1.Node) {}, true, true},
+		"a cordon":             {func(n *corev1.Node) { n.Spec.Unschedulable = true }, false, true},
+		"not Ready":            {func(n *corev1.Node) { n.Status.Conditions = nil }, false, true},
+		"other labels":         {func(n *corev1.Node) { n.Labels = nil }, false, false},
+		"a taint":              {taint("gpu", corev1.TaintEffectNoSchedule), false, false},
+		"a tolerated taint":    {taint("db", corev1.TaintEffectNoSchedule), true, true},
+		"a preference":         {taint("gpu", corev1.TaintEffectPreferNoSchedule), true, true},
+		"not initialized":      {taint("node.cloudprovider.kubernetes.io/uninitialized", corev1.TaintEffectNoSchedule), false, false},
+		"still out of service": {taint(corev1.TaintNodeOutOfService, corev1.TaintEffectNoExecute), false, false},
+		"shut down": {func(n *corev1.Node) {
+			taint("node.cloudprovider.kubernetes.io/shutdown", corev1.TaintEffectNoSchedule)(n)
+			n.Status.Conditions = nil
+		}, false, true},
+		"a full disk": {taint(corev1.TaintNodeDiskPressure, corev1.TaintEffectNoSchedule), false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := &corev1.Pod{Spec: corev1.PodSpec{NodeSelector: map[string]string{"pool": "db"}, Tolerations: []corev1.Toleration{{Key: "db"}}}}

@@ -1,6 +1,9 @@
 package upgrade
 
 import (
+	"cmp"
+	"encoding/json"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +14,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/internal/model/nodefit"
+	"assent.dev/assent/operator/internal/model/nodestate"
 	"assent.dev/assent/operator/internal/model/podstate"
+	"assent.dev/assent/operator/internal/model/storage"
 )
 
 // A daemon is a DaemonSet or a static pod. No drain moves its pod, but the command stops it, and a Ready node does not show that it is back.
@@ -40,9 +45,11 @@ func nodeOfDaemon(pod *corev1.Pod) string {
 	return pod.Spec.NodeName
 }
 
+// place is where a daemon has or needs a pod.
+type place struct{ node, daemon string }
+
 // UnreadyDaemons returns the daemons without a Ready pod, by node.
 func UnreadyDaemons(nodes []corev1.Node, pods []corev1.Pod, sets []appsv1.DaemonSet) map[string][]string {
-	type place struct{ node, daemon string }
 	isReady := map[place]bool{}
 	for _, set := range sets {
 		if set.DeletionTimestamp != nil || set.Status.CurrentNumberScheduled >= set.Status.DesiredNumberScheduled {
@@ -72,6 +79,43 @@ func UnreadyDaemons(nodes []corev1.Node, pods []corev1.Pod, sets []appsv1.Daemon
 	return unready
 }
 
+// DaemonSet identifies a DaemonSet for as long as nobody edits which nodes it wants.
+type DaemonSet struct {
+	Name string `json:"name"`
+	// Placement is a checksum of its node selector, affinity and tolerations.
+	Placement uint32 `json:"placement"`
+}
+
+// NodesOfDaemonSets returns the nodes on which each DaemonSet has a Ready pod, and keeps it. Its controller deletes the pod from a node
+// that it no longer selects, or that has a NoExecute taint which the pod does not tolerate (NodeShouldRunDaemonPod).
+func NodesOfDaemonSets(nodes []corev1.Node, pods []corev1.Pod, sets []appsv1.DaemonSet) map[DaemonSet]map[string]bool {
+	ready := map[place]*corev1.Pod{}
+	for i := range pods {
+		if pod := &pods[i]; podstate.Ready(pod) && pod.DeletionTimestamp == nil {
+			ready[place{pod.Spec.NodeName, daemonOf(pod)}] = pod
+		}
+	}
+	all := map[DaemonSet]map[string]bool{}
+	for _, set := range sets {
+		if set.DeletionTimestamp != nil {
+			continue
+		}
+		template := &corev1.Pod{Spec: set.Spec.Template.Spec}
+		placement, _ := json.Marshal([]any{template.Spec.NodeSelector, template.Spec.Affinity, template.Spec.Tolerations}) //nolint:errcheck // they were decoded
+		id := DaemonSet{Name: daemonSetName(set.Namespace, set.Name), Placement: crc32.ChecksumIEEE(placement)}
+		all[id] = map[string]bool{}
+		for i := range nodes {
+			n := &nodes[i]
+			pod := ready[place{n.Name, id.Name}]
+			evicts := func(t corev1.Taint) bool {
+				return t.Effect == corev1.TaintEffectNoExecute && nodestate.TaintRepels(t, pod.Spec.Tolerations)
+			}
+			all[id][n.Name] = pod != nil && storage.PodSelects(template, n) && !slices.ContainsFunc(n.Spec.Taints, evicts)
+		}
+	}
+	return all
+}
+
 // daemonShortage returns a daemon that is not back on the member's upgraded node, or nil. lackingNodes counts a node that is down itself.
 func (p *planner) daemonShortage(m *member) *shortage {
 	if m.Stage != Done || whyUnavailable(m.node) != "" {
@@ -83,4 +127,51 @@ func (p *planner) daemonShortage(m *member) *shortage {
 		}
 	}
 	return nil
+}
+
+// noteDaemonSets stores which DaemonSets have to come back on the member's node.
+func (p *planner) noteDaemonSets(m *member) {
+	m.DaemonSets = nil
+	for set, runsOn := range p.in.Survey.DaemonSets {
+		if runsOn[m.Name] {
+			m.DaemonSets = append(m.DaemonSets, set)
+		}
+	}
+	slices.SortFunc(m.DaemonSets, func(a, b DaemonSet) int { return strings.Compare(a.Name, b.Name) })
+	m.daemonSets = append([]DaemonSet{}, m.DaemonSets...)
+}
+
+// lostDaemonSet returns a DaemonSet that has fewer Ready pods on the upgraded nodes than before, or nil. Its own status does not show that,
+// since it no longer wants a pod on such a node. The nodes count together, because successors may take each other's places.
+// Only a member that lacks one keeps its DaemonSets in the State, which keeps that small.
+func (p *planner) lostDaemonSet() (found *shortage) {
+	var upgraded []*member
+	gained := map[DaemonSet]int{}
+	for _, m := range p.members {
+		if len(m.DaemonSets) > 0 {
+			m.daemonSets = m.DaemonSets
+		}
+		if m.Skipped || m.Stage != Done || m.daemonSets == nil || whyUnavailable(m.node) != "" {
+			continue
+		}
+		upgraded = append(upgraded, m)
+		for set, runsOn := range p.in.Survey.DaemonSets {
+			if runsOn[m.Name] {
+				gained[set]++
+			}
+			if slices.Contains(m.daemonSets, set) {
+				gained[set]--
+			}
+		}
+	}
+	for _, m := range upgraded {
+		m.DaemonSets = nil
+		at := slices.IndexFunc(m.daemonSets, func(set DaemonSet) bool { return gained[set] < 0 && !p.in.Survey.DaemonSets[set][m.Name] })
+		if at >= 0 {
+			m.DaemonSets = m.daemonSets
+			text := m.daemonSets[at].Name + " no longer runs on " + m.Name + " (see the node's labels and taints)"
+			found = cmp.Or(found, &shortage{node: m.Name, text: text})
+		}
+	}
+	return found
 }

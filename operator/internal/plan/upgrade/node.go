@@ -177,11 +177,26 @@ func (p *planner) drainWaitsFor(m *member) string {
 	isRunning := m.job.Kind == Drain && !m.job.Over
 	switch {
 	case isRunning:
-		return drain + cmp.Or(m.denial, m.job.LastLine)
+		return drain + cmp.Or(m.denial, m.describeDrain())
 	case m.denial != "" && p.in.Now.Before(m.drainAt):
 		return drain + m.denial
 	}
 	return ""
+}
+
+// describeDrain returns the last line of a drain that runs, or its pods if that line says nothing about them.
+func (m *member) describeDrain() string {
+	if m.job.LastLine != "" && !strings.HasSuffix(m.job.LastLine, " already cordoned") {
+		return m.job.LastLine
+	}
+	var names []string
+	for _, pod := range m.drained {
+		names = append(names, pod.Name)
+	}
+	if m.drains > 1 {
+		return joinFirstFew(names) + "; pods keep coming to the node despite its cordon"
+	}
+	return joinFirstFew(names)
 }
 
 // renewMark closes the node again under a new ID, since the operator's last answer no longer holds.

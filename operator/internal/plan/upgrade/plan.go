@@ -43,10 +43,12 @@ type Input struct {
 // Survey is a view of the whole cluster, which is too costly to read each time.
 type Survey struct {
 	Pods []Pod
-	// Owners has an entry for each of the State's ShortWorkloads.
+	// Owners has an entry for each of the ShortWorkloads.
 	Owners map[Workload]Owner
 	// UnreadyDaemons is the result of the function of that name.
 	UnreadyDaemons map[string][]string
+	// DaemonSets is the result of NodesOfDaemonSets.
+	DaemonSets map[DaemonSet]map[string]bool
 	// Pick chooses up to so many of the pending nodes that the applications can spare beside the taken ones.
 	Pick func(taken, pending []string, count int) []string
 	// Prefer returns the Preference for the pods that leave the taken nodes.
@@ -102,6 +104,8 @@ type notes struct {
 	before census
 	// whole are the moved workloads that were whole again, and that the State no longer has.
 	whole []MovedWorkload
+	// daemonSets are the Member's DaemonSets, also once the State no longer has them. It is nil if this run has never known them.
+	daemonSets []DaemonSet
 	// setAside means that the node was given back once, so that the other nodes go first.
 	setAside bool
 	// postponed means that the node had an obstacle while others were out.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -48,6 +49,8 @@ type fixture struct {
 	// preference is what each Survey prefers.
 	preference     Preference
 	unreadyDaemons map[string][]string
+	daemonSets     []appsv1.DaemonSet
+	daemonPods     []corev1.Pod
 }
 
 func newFixture(t *testing.T, nodes []corev1.Node, maxNodes int, r Request) *fixture {
@@ -62,8 +65,12 @@ func newFixture(t *testing.T, nodes []corev1.Node, maxNodes int, r Request) *fix
 func (f *fixture) settle() {
 	f.Now = f.Now.Add(time.Minute)
 	for range 40 {
-		f.Survey = &Survey{Pods: f.pods, Owners: f.owners, Pick: func(_, pending []string, _ int) []string { return pending }, Prefer: func([]string) Preference { return f.preference }}
+		f.Survey = &Survey{Pods: f.pods, Owners: map[Workload]Owner{}, Pick: func(_, pending []string, _ int) []string { return pending }, Prefer: func([]string) Preference { return f.preference }}
 		f.Survey.UnreadyDaemons = f.unreadyDaemons
+		f.Survey.DaemonSets = NodesOfDaemonSets(f.Nodes, f.daemonPods, f.daemonSets)
+		for _, w := range f.State.ShortWorkloads(f.pods, f.Memory) {
+			f.Survey.Owners[w] = f.owners[w]
+		}
 		f.Pods = map[types.UID][]Pod{}
 		for i := range f.Nodes {
 			if n := &f.Nodes[i]; f.NeedsPods(n) {
@@ -380,12 +387,14 @@ func TestPodsOf(t *testing.T) {
 		return metav1.ObjectMeta{Namespace: "shop", Name: kind, OwnerReferences: []metav1.OwnerReference{{Kind: kind, UID: "owner", Controller: &controller}}}
 	}
 	pods := PodsOf([]corev1.Pod{
-		{ObjectMeta: owned("ReplicaSet"), Status: corev1.PodStatus{Phase: corev1.PodPending}},
+		{ObjectMeta: owned("ReplicaSet"), Spec: corev1.PodSpec{SchedulerName: "stork"}, Status: corev1.PodStatus{Phase: corev1.PodPending}},
 		{ObjectMeta: owned("DaemonSet")},
 		{ObjectMeta: owned("Job"), Status: corev1.PodStatus{Phase: corev1.PodSucceeded}},
 		{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{corev1.MirrorPodAnnotationKey: "x"}}},
 	})
-	require.Equal(t, []Pod{{Name: "shop/ReplicaSet", Owner: "owner", Workload: Workload{Kind: "ReplicaSet", Namespace: "shop"}, Pending: true}}, pods)
+	require.Equal(t, []Pod{{
+		Name: "shop/ReplicaSet", Owner: "owner", Workload: Workload{Kind: "ReplicaSet", Namespace: "shop"}, Pending: true, Trouble: "the scheduler stork has given it no node",
+	}}, pods)
 
 	statefulPods := []v1alpha1.StatefulPod{{ObjectMeta: owned("ReplicaSet")}, {ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0", UID: "db"}}}
 	require.Equal(t, []Pod{{Name: "shop/db-0", UID: "db", Owner: "db"}}, WithStoppedPods(pods, statefulPods)[1:])

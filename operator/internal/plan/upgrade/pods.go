@@ -25,8 +25,8 @@ type Pod struct {
 	Priority                    int32
 	// NominatedNode is where the scheduler has preempted other pods for it.
 	NominatedNode string
-	// SchedulerError is why it has no node, if the scheduler has said so.
-	SchedulerError string
+	// Trouble is what keeps it from serving, such as the scheduler's error; empty if nothing does.
+	Trouble string
 }
 
 // PodsOf converts the pods. It omits those that have ended, and those that kubectl drain never evicts: mirror pods and pods of DaemonSets.
@@ -45,28 +45,31 @@ func PodsOf(all []corev1.Pod) (pods []Pod) {
 		pods = append(pods, Pod{
 			Name: p.Namespace + "/" + p.Name, UID: p.UID, Owner: owner.UID, Workload: WorkloadOf(p), Node: p.Spec.NodeName,
 			Pending: p.Status.Phase == corev1.PodPending, Ready: isReady, Terminating: p.DeletionTimestamp != nil,
-			Priority: ptr.Deref(p.Spec.Priority, 0), NominatedNode: p.Status.NominatedNodeName, SchedulerError: schedulerErrorOf(p),
+			Priority: ptr.Deref(p.Spec.Priority, 0), NominatedNode: p.Status.NominatedNodeName, Trouble: troubleOf(p),
 		})
 	}
 	return pods
 }
 
-func schedulerErrorOf(pod *corev1.Pod) string {
-	if c := podstate.PodCondition(pod, corev1.PodScheduled); c != nil && c.Status == corev1.ConditionFalse {
-		return c.Message
+func troubleOf(pod *corev1.Pod) string {
+	scheduled := podstate.PodCondition(pod, corev1.PodScheduled)
+	switch {
+	case pod.DeletionTimestamp != nil && len(pod.Finalizers) > 0:
+		return "it is Terminating, with the finalizers " + joinFirstFew(pod.Finalizers)
+	case pod.DeletionTimestamp != nil:
+		return "it is Terminating"
+	case podstate.Ready(pod):
+		return ""
+	case scheduled != nil && scheduled.Status == corev1.ConditionFalse:
+		return strings.TrimSuffix(scheduled.Message, ".")
+	case pod.Spec.NodeName == "":
+		return "the scheduler " + pod.Spec.SchedulerName + " has given it no node"
 	}
-	return ""
+	return "it is " + string(pod.Status.Phase) + " on " + pod.Spec.NodeName + ", and not Ready"
 }
 
-// quoteScheduler returns the end of a sentence about the pods: the first error of the scheduler, or "".
-func quoteScheduler(pods ...Pod) string {
-	for _, pod := range pods {
-		if pod.SchedulerError != "" {
-			return ": " + strings.TrimSuffix(pod.SchedulerError, ".")
-		}
-	}
-	return ""
-}
+// describe returns the pod's name, and its Trouble if it has one.
+func (p Pod) describe() string { return strings.TrimSuffix(p.Name+": "+p.Trouble, ": ") }
 
 // addOwnersOn notes the controllers of the pods on that node, and whether one of each controller's pods is Ready.
 // A pod that has not started does not count, since its successor may never start either.

@@ -110,7 +110,7 @@ func (p *planner) replaceMember(m *member, successor *corev1.Node) {
 	m.Name = successor.Name
 	m.UID = successor.UID
 	m.node = successor
-	m.notes = notes{since: p.in.Now, before: m.before, whole: m.whole}
+	m.notes = notes{since: p.in.Now, before: m.before, whole: m.whole, daemonSets: m.daemonSets}
 	if m.Stage != Done {
 		p.markReturned(m, text)
 	}
@@ -351,6 +351,7 @@ func (p *planner) takeNode(m *member) {
 	awaited := m.missingPods(p.in.Survey.Pods)
 	p.noteMovedPods(m, p.in.Survey.Pods)
 	m.UnreadyDaemons = p.in.Survey.UnreadyDaemons[m.Name]
+	p.noteDaemonSets(m)
 	m.before = p.Memory.census
 	p.Memory.takenAt = p.in.Now
 	for _, pod := range m.missingPods(p.in.Survey.Pods) {
@@ -435,7 +436,7 @@ func (p *planner) missingAfterUpgrade(m *member) string {
 		return "still waits for " + a.Reason
 	}
 	if missing := m.missingPods(p.in.Survey.Pods); len(missing) > 0 {
-		return "still waits for the pod " + missing[0].Name + quoteScheduler(missing[0])
+		return "still waits for the pod " + missing[0].describe()
 	}
 	return ""
 }

@@ -14,12 +14,15 @@ type census struct {
 	exists     map[types.UID]bool
 	byNode     map[string][]Pod
 	byWorkload map[Workload][]Pod
+	// terminating are the other pods.
+	terminating []Pod
 }
 
 func newCensus(pods []Pod) census {
 	c := census{counts: countPods(pods), exists: map[types.UID]bool{}, byNode: map[string][]Pod{}, byWorkload: map[Workload][]Pod{}}
 	for _, pod := range pods {
 		if pod.Terminating {
+			c.terminating = append(c.terminating, pod)
 			continue
 		}
 		c.exists[pod.UID] = true

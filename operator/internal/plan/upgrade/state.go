@@ -62,6 +62,8 @@ type Member struct {
 	Moved []MovedWorkload `json:"moved,omitempty"`
 	// UnreadyDaemons are the node's DaemonSets and static pods that were not Ready when it was taken. The upgrade does not wait for them.
 	UnreadyDaemons []string `json:"unreadyDaemons,omitempty"`
+	// DaemonSets are those that had a Ready pod on the node when it was taken, until they have one again.
+	DaemonSets []DaemonSet `json:"daemonSets,omitempty"`
 	// Watch is set for a while after a command that had no visible effect.
 	Watch LateEffectWatch `json:"watch,omitzero"`
 	// Predecessor names the deleted node that had this place, until no pod is bound to it.
@@ -94,6 +96,7 @@ func (s State) Clone() State {
 		m.Moved = slices.Clone(m.Moved)
 		m.UnreadyBefore = slices.Clone(m.UnreadyBefore)
 		m.UnreadyDaemons = slices.Clone(m.UnreadyDaemons)
+		m.DaemonSets = slices.Clone(m.DaemonSets)
 	}
 	return s
 }

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -95,12 +96,19 @@ func countPods(pods []Pod) map[Workload]podCount {
 }
 
 // ShortWorkloads returns the moved workloads that have fewer Ready pods than before. A Survey needs their Owners.
-func (s State) ShortWorkloads(pods []Pod) []Workload {
+func (s State) ShortWorkloads(pods []Pod, memory Memory) []Workload {
 	counts := countPods(pods)
 	short := map[Workload]bool{}
 	for _, m := range s.Members {
 		for _, moved := range m.Moved {
 			if !m.Skipped && counts[moved.Workload].ready < moved.Ready {
+				short[moved.Workload] = true
+			}
+		}
+	}
+	for _, n := range memory.notes {
+		for _, moved := range n.whole {
+			if counts[moved.Workload].ready < moved.Ready {
 				short[moved.Workload] = true
 			}
 		}
@@ -175,11 +183,11 @@ func (p *planner) findShortage() (found *shortage) {
 			found = p.daemonShortage(m)
 		}
 	}
-	return found
+	return cmp.Or(found, p.lostDaemonSet())
 }
 
-// noteLateFailures returns a workload to the State if it was whole, and now has a pod that is not Ready instead. A successor without
-// a readiness probe is Ready until it crashes. Only one member gets the workload, so that one --skip is enough.
+// noteLateFailures returns a workload to the State if it was whole, and now has fewer Ready pods. Only its owner tells a loss from a scale-in.
+// Only one member gets the workload, so that one --skip is enough.
 func (p *planner) noteLateFailures() {
 	isNoted := map[Workload]bool{}
 	for _, m := range p.members {
@@ -189,9 +197,7 @@ func (p *planner) noteLateFailures() {
 	}
 	for _, m := range slices.Backward(p.members) {
 		for i, moved := range slices.Backward(m.whole) {
-			count := p.Memory.census.counts[moved.Workload]
-			moved.Ready = min(moved.Ready, count.existing) // somebody may have scaled it in
-			if count.ready < moved.Ready && !isNoted[moved.Workload] {
+			if !isNoted[moved.Workload] && p.shortageOf(m, moved) != nil {
 				isNoted[moved.Workload] = true
 				m.Moved = append(m.Moved, moved)
 				m.whole = slices.Concat(m.whole[:i], m.whole[i+1:])
@@ -216,7 +222,13 @@ func (p *planner) shortageOf(m *member, moved MovedWorkload) *shortage {
 		s.text += ": " + owner.Error
 		return s
 	}
-	s.text += quoteScheduler(p.Memory.census.byWorkload[moved.Workload]...)
+	// A terminating pod is the cause only if no successor exists.
+	for _, pod := range slices.Concat(p.Memory.census.byWorkload[moved.Workload], p.Memory.census.terminating) {
+		if pod.Workload == moved.Workload && pod.Trouble != "" {
+			s.text += ": pod " + pod.describe()
+			break
+		}
+	}
 	return s
 }
 

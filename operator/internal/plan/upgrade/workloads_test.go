@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -94,9 +95,9 @@ func TestMovedWorkloads(t *testing.T) {
 		f := afterFirstNode(t, 3, Owner{Replicas: new(3)})
 		unscheduled := corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available."}
 		read := PodsOf([]corev1.Pod{{Status: corev1.PodStatus{Conditions: []corev1.PodCondition{unscheduled}}}})[0]
-		f.pods = append(f.pods, Pod{Name: "shop/d", UID: "d", Owner: "web", Workload: web, Pending: true, SchedulerError: read.SchedulerError})
+		f.pods = append(f.pods, Pod{Name: "shop/d", UID: "d", Owner: "web", Workload: web, Pending: true, Trouble: read.Trouble})
 		pass(f, time.Hour)
-		require.Contains(t, f.result.Failures[0], "has 2 of 3 Ready pods: 0/3 nodes are available;")
+		require.Contains(t, f.result.Failures[0], "has 2 of 3 Ready pods: pod shop/d: 0/3 nodes are available;")
 	})
 	t.Run("the deadline holds after the last node too", func(t *testing.T) {
 		f := afterFirstNode(t, 1, Owner{Replicas: new(3)})
@@ -133,21 +134,64 @@ func TestMovedWorkloads(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		remaining int
+		owner     Owner
 		failure   string
-	}{"a successor that fails later": {3, "after the drain of n0, Deployment shop/web has 2 of 3 Ready pods"}, "a later scale-in": {2, ""}} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t, readyNodes(2), 1, Request{})
-			f.pods = []Pod{podOn("n0", "a"), podOn("other", "b"), podOn("other", "c")}
-			f.settle()
-			f.pods = append(f.pods[1:], podOn("other", "d"))
-			f.upgradeNode("n0")
-			f.requireMarked("n1")
-			f.pods[2].Ready = false
-			f.pods = f.pods[:c.remaining]
-			f.upgradeNode("n1")
-			f.requireResult(c.failure)
+	}{
+		"a successor that fails later":    {3, Owner{Replicas: new(3)}, "after the drain of n0, Deployment shop/web has 2 of 3 Ready pods"},
+		"a later scale-in":                {2, Owner{Replicas: new(2)}, ""},
+		"a later loss of all pods":        {0, refused, "after the drain of n0, Deployment shop/web has 0 of 3 Ready pods: failed quota"},
+		"a later loss of an unread owner": {2, Owner{}, "has 2 of 3 Ready pods"},
+	} {
+		for _, nodes := range []int{2, 3} {
+			t.Run(fmt.Sprint(name, ", with ", nodes, " nodes"), func(t *testing.T) {
+				f := newFixture(t, readyNodes(nodes), 1, Request{})
+				f.pods = []Pod{podOn("n0", "a"), podOn("other", "b"), podOn("other", "c")}
+				f.settle()
+				f.pods = append(f.pods[1:], podOn("other", "d"))
+				f.upgradeNode("n0")
+				f.requireMarked("n1")
+				f.pods[2].Ready = false
+				f.pods = f.pods[:c.remaining]
+				f.owners = map[Workload]Owner{web: c.owner}
+				f.upgradeNode("n1")
+				if nodes == 3 && c.failure == "" {
+					f.upgradeNode("n2")
+				}
+				f.requireMarked()
+				f.requireResult(c.failure)
+			})
+		}
+	}
+	for cause, change := range map[string]func(*corev1.Pod){
+		"pod shop/d: it is Terminating, with the finalizers example.com/gone;": func(pod *corev1.Pod) {
+			pod.DeletionTimestamp = &metav1.Time{}
+			pod.Finalizers = []string{"example.com/gone"}
+		},
+		"pod shop/d: the scheduler stork has given it no node;": func(pod *corev1.Pod) { pod.Spec = corev1.PodSpec{SchedulerName: "stork"} },
+		"pod shop/d: it is Pending on n1, and not Ready;":       func(*corev1.Pod) {},
+	} {
+		t.Run(cause, func(t *testing.T) {
+			f := afterFirstNode(t, 3, Owner{Replicas: new(3)})
+			pod := corev1.Pod{Spec: corev1.PodSpec{NodeName: "n1"}, Status: corev1.PodStatus{Phase: corev1.PodPending}}
+			pod.ObjectMeta = metav1.ObjectMeta{Namespace: "shop", Name: "d", OwnerReferences: []metav1.OwnerReference{{Kind: "Deployment", Name: "web", Controller: new(true)}}}
+			change(&pod)
+			f.pods = append(f.pods, PodsOf([]corev1.Pod{pod})...)
+			f.requireResult("has 2 of 3 Ready pods: " + cause)
 		})
 	}
+	t.Run("a silent drain names its pods", func(t *testing.T) {
+		for _, line := range []string{"", "node/n0 already cordoned"} {
+			f := newFixture(t, readyNodes(1), 1, Request{})
+			f.pods = []Pod{podOn("n0", "a")}
+			f.settle()
+			f.answerClear("n0")
+			f.pods = []Pod{podOn("n0", "b")}
+			f.endJob("n0", "")
+			f.Jobs["n0"] = Job{Kind: Drain, LastLine: line}
+			pass(f, time.Hour)
+			require.Equal(t, "it waits for the drain of its other pods: shop/b; pods keep coming to the node despite its cordon", f.result.LeftOut["n0"])
+		}
+	})
 	t.Run("a pod that never started holds no node", func(t *testing.T) {
 		stuck := Pod{Name: "shop/a", UID: "a", Owner: "web", Workload: web, Node: "n0", Pending: true}
 		f := newFixture(t, readyNodes(2), 1, Request{})

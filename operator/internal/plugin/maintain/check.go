@@ -124,7 +124,7 @@ func (c *checker) checkSuccessors(ctx context.Context, pods []*resident) (findin
 		findings = append(findings, findingsFor(g.pods, ofAll...)...)
 		findings = append(findings, c.checkOwnWebhooks(ctx, g)...)
 		for _, r := range g.pods {
-			ofOne := slices.Concat(c.checkFields(g, r), c.checkFit(r), c.checkNewName(r), c.checkAffinity(r), c.checkVolumes(ctx, g, r), c.checkPlatform(r))
+			ofOne := slices.Concat(c.checkFields(g, r), c.checkLabels(g, r), c.checkFit(r), c.checkNewName(r), c.checkAffinity(r), c.checkVolumes(ctx, g, r), c.checkPlatform(r))
 			findings = append(findings, findingsFor([]*resident{r}, ofOne...)...)
 		}
 	}

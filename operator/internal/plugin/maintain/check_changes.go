@@ -8,13 +8,17 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/nodefit"
+	"assent.dev/assent/operator/internal/model/pdb"
 )
 
 // adoptPlacement gives the group's pods the requests and the nodes of their successor, for the checks and rehearsals that follow.
@@ -86,3 +90,34 @@ func (c *checker) unjudgedChange(ctx context.Context, g *replicaGroup) string {
 	}
 	return ""
 }
+
+// checkLabels returns a finding if the pod's successor has other PDBs than the pod. The rehearsals assume that it takes the pod's place in them.
+func (c *checker) checkLabels(g *replicaGroup, r *resident) []finding {
+	if !g.isFromTemplate || pdb.MovesOnCordon(r.Pod) { // a primary's operator moves its role
+		return nil
+	}
+	next := &corev1.Pod{}
+	next.Namespace = r.Namespace
+	next.Labels = labels.Merge(g.successor.Labels, nil)
+	for key, value := range r.Labels {
+		// The pod's controller, or Assent, sets these again.
+		if slices.Contains(identityLabels, key) || strings.HasPrefix(key, v1alpha1.GroupVersion.Group+"/") {
+			next.Labels[key] = value
+		}
+	}
+	if r.statefulSet != nil {
+		next.Labels[appsv1.StatefulSetRevisionLabel] = r.statefulSet.Status.UpdateRevision
+	}
+	before := c.pdbsOf(r)
+	after := c.pdbIndex.Selecting(next)
+	for _, b := range slices.Concat(before, after) {
+		if slices.Contains(before, b) != slices.Contains(after, b) {
+			return []finding{unknownFinding("PDB %s selects only one of pod %s and its successor, whose labels come from the template. So it may stay closed after a move. "+
+				"Select labels that the pods and the template share.", nameOf(b), nameOf(r))}
+		}
+	}
+	return nil
+}
+
+// identityLabels tell the pods of one template apart.
+var identityLabels = []string{appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel, batchv1.JobCompletionIndexAnnotation}

@@ -95,7 +95,7 @@ func (c *checker) checkController(ctx context.Context, r *resident) []finding {
 	}
 	group, _, _ := strings.Cut(controller.APIVersion, "/")
 	switch {
-	case r.member != nil && workload.Of(r.member.Set).Creates(), r.isControlledBy("ReplicaSet"), r.isControlledBy("Job"):
+	case r.member != nil && workload.Of(r.member.Set).Creates(), r.isInterchangeable():
 		return nil
 	case r.isControlledBy("StatefulSet") && pdb.PicksOneCandidate(r.Pod) && len(c.pdbsOf(r)) > 0:
 		return append(c.checkOperator(zalandoOperator, r), c.checkOrder(r)...)

@@ -26,6 +26,10 @@ func (c *checker) templateOf(ctx context.Context, r *resident) *corev1.PodTempla
 		if set, exists := controller("ReplicaSets", &appsv1.ReplicaSetList{}).(*appsv1.ReplicaSet); exists {
 			return &set.Spec.Template
 		}
+	case r.isControlledBy("ReplicationController"):
+		if set, exists := controller("ReplicationControllers", &corev1.ReplicationControllerList{}).(*corev1.ReplicationController); exists {
+			return set.Spec.Template
+		}
 	case r.isControlledBy("Job"):
 		if job, exists := controller("Jobs", &batchv1.JobList{}).(*batchv1.Job); exists {
 			return &job.Spec.Template

@@ -286,3 +286,44 @@ func TestCheckTermination(t *testing.T) {
 		"within that timeout":        {stoppingIn(30, "--timeout=5m"), Ends, ""},
 	})
 }
+
+func TestCheckLabels(t *testing.T) {
+	// labeled gives the pod of a StatefulSet a label that a PDB selects, and the template those labels.
+	labeled := func(key, value string, template map[string]string) func(*checked) {
+		return func(c *checked) {
+			c.withNewTemplate(1).Spec.Template.Labels = template
+			c.pod.Labels[key] = value
+			c.addPDB("web", 3, 1).Spec.Selector.MatchLabels = map[string]string{key: value}
+		}
+	}
+	const says = "PDB shop/web selects only one of pod shop/web-0 and its successor"
+	requireChecks(t, map[string]checkCase{
+		"a label of the template": {labeled("version", "1", map[string]string{"version": "1"}), Ends, ""},
+		"an edited label":         {labeled("version", "1", map[string]string{"version": "2"}), Unknown, says},
+		"a label set by hand":     {labeled("role", "replica", nil), Unknown, says},
+		"the pod's name":          {labeled(appsv1.StatefulSetPodNameLabel, "web-0", nil), Ends, ""},
+		"a label of Assent":       {labeled("assent.dev/set", "web", nil), Ends, ""},
+		"the old revision":        {labeled(appsv1.StatefulSetRevisionLabel, "old", nil), Unknown, says},
+		"the new revision":        {labeled(appsv1.StatefulSetRevisionLabel, "new", nil), Ends, ""},
+		"a PDB of the successor": {func(c *checked) {
+			labeled("version", "2", map[string]string{"version": "2"})(c)
+			c.pod.Labels["version"] = "1"
+		}, Unknown, says},
+	})
+}
+
+func TestCheckReplicationController(t *testing.T) {
+	withTemplate := func(priorityClass string) func(*checked) {
+		return func(c *checked) {
+			c.pod.OwnerReferences[0].APIVersion = "v1"
+			c.pod.OwnerReferences[0].Kind = "ReplicationController"
+			template := &corev1.PodTemplateSpec{Spec: c.pod.Spec}
+			template.Spec.PriorityClassName = priorityClass
+			c.objects = append(c.objects, &corev1.ReplicationController{ObjectMeta: inShop("web"), Spec: corev1.ReplicationControllerSpec{Template: template}})
+		}
+	}
+	requireChecks(t, map[string]checkCase{
+		"a healthy one":      {withTemplate(""), Ends, ""},
+		"an edited template": {withTemplate("high"), Blocks, "PriorityClass high does not exist"},
+	})
+}

@@ -43,7 +43,7 @@ func (c *checker) checkPVC(r *resident, pvc string) []finding {
 	switch {
 	case c.pvcsUnknown:
 		c.objects.noteGap("PersistentVolumeClaims")
-	case isDeleted && (r.isControlledBy("ReplicaSet") || r.isControlledBy("Job")):
+	case isDeleted && r.isInterchangeable():
 		return []finding{blockingFinding("PVC %s is being deleted, so the successor of pod %s cannot mount it. Save its data, and create it again.", name, nameOf(r))}
 	case isDeleted:
 		return []finding{unknownFinding("PVC %s is being deleted, so the successor of pod %s starts without its data, or not at all. Save that data first.", name, nameOf(r))}

@@ -3,6 +3,8 @@ package maintain
 import (
 	"cmp"
 	"slices"
+
+	"assent.dev/assent/operator/internal/model/podstate"
 )
 
 // poolRehearsal simulates the upgrade of nodes one after another, since each node that returns is empty and has room.
@@ -16,6 +18,8 @@ type poolRehearsal struct {
 	stranded   []*resident
 	isStranded map[*resident]bool
 	whyNoNode  string
+	// restarted are the pods that were not Ready, and have left their node.
+	restarted []*resident
 	// ofReturns has the returnFindings of the emptied nodes.
 	ofReturns []finding
 }
@@ -50,7 +54,16 @@ func (s *survey) roomFindings(nodes []string, startingIsUp bool) (findings []fin
 
 // outlookFor returns what the node's drain would meet, and do to other pods, with the pods where they are now.
 func (p *poolRehearsal) outlookFor(node string) []finding {
-	return append(p.movingObstaclesOn(node, p.startingIsUp), p.preemptionsOn(node)...)
+	findings := append(p.movingObstaclesOn(node, p.startingIsUp), p.preemptionsOn(node)...)
+	for i, f := range findings {
+		mayBeCured := func(sick *resident) bool {
+			return slices.ContainsFunc(p.on[node], func(r *resident) bool { return slices.Contains(f.Owners, ownerOf(r)) && p.haveCommonPDB(r, sick) })
+		}
+		if f.cause == awaitsRepairText && slices.ContainsFunc(p.restarted, mayBeCured) {
+			findings[i] = f.asUnknown()
+		}
+	}
+	return findings
 }
 
 // tryToEmpty moves the node's pods, unless something blocks that. It reports whether it has.
@@ -67,6 +80,11 @@ func (p *poolRehearsal) tryToEmpty(node string) bool {
 			p.isStranded[r] = true
 			p.stranded = append(p.stranded, r)
 			p.whyNoNode = cmp.Or(p.whyNoNode, r.whyNoNode)
+		}
+	}
+	for r := range moves.to {
+		if !podstate.Ready(r.Pod) {
+			p.restarted = append(p.restarted, r)
 		}
 	}
 	p.ofReturns = append(p.ofReturns, p.returnFindings(node, moves)...)

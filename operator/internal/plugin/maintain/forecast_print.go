@@ -124,7 +124,7 @@ func (f forecast) headline() string {
 	case f.Verdict == Unknown:
 		return fmt.Sprintf("It is unknown whether the upgrade ends: %d of %d nodes may block.", unknown, len(f.Nodes))
 	case blocked == 0:
-		return fmt.Sprintf("The upgrade is blocked as a whole, and %d of %d nodes may block.", unknown, len(f.Nodes))
+		return "The upgrade is blocked as a whole, and not by the drain of one node."
 	}
 	return fmt.Sprintf("The upgrade is blocked: %d of %d nodes would block, and %d more may.", blocked, len(f.Nodes), unknown)
 }

@@ -139,3 +139,8 @@ At least 9m, for shop/queue (a PDB) with 3 pods, 1 at a time, if a pod takes 1m0
 			"kubectl drain refuses node a4, because of an emptyDir in pod shop/web-0. If that data may be lost, add --drain-flag=--delete-emptydir-data."}]}`, withoutNotes)
 	})
 }
+
+func TestHeadlineOfABlockThatIsNoNodes(t *testing.T) {
+	f := forecast{Verdict: Blocks, Nodes: []nodeForecast{{"a1", Ends}, {"a2", Ends}}}
+	require.Equal(t, "The upgrade is blocked as a whole, and not by the drain of one node.", f.headline())
+}

@@ -113,7 +113,7 @@ func (r *run) surveyCluster(ctx context.Context) (*upgrade.Survey, error) {
 		}
 	}
 	pods := upgrade.WithStoppedPods(upgrade.PodsOf(s.Pods), s.StatefulPods)
-	owners, err := r.readOwners(ctx, r.state.ShortWorkloads(pods))
+	owners, err := r.readOwners(ctx, r.state.ShortWorkloads(pods, r.memory))
 	if err != nil {
 		return nil, err
 	}
@@ -122,6 +122,7 @@ func (r *run) surveyCluster(ctx context.Context) (*upgrade.Survey, error) {
 		Pods:   pods,
 		Owners: owners,
 
+		DaemonSets:     upgrade.NodesOfDaemonSets(s.Nodes, s.Pods, s.daemonSets),
 		UnreadyDaemons: upgrade.UnreadyDaemons(s.Nodes, s.Pods, s.daemonSets),
 		Pick: func(taken, pending []string, count int) []string {
 			r.chooseOrder(picker, remaining, len(taken)+count)

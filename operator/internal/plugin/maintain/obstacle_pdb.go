@@ -208,6 +208,9 @@ func explainDown(cause downCause, down []*resident, b *policyv1.PodDisruptionBud
 	return fmt.Sprintf("no other node can take %s (%s)", pods, down[0].whyNoNode), "Add a node, or make room on another."
 }
 
+// awaitsRepairText is the cause of a finding that ends once a pod is Ready.
+const awaitsRepairText = "The drain of node %s cannot evict %s, because PDB %s allows no eviction now: %s. %s"
+
 // closedPDB returns the finding for a PDB that holds the pods. The run tries a node unless the PDB is known to stay closed.
 func closedPDB(node string, v pdb.Verdict, pods []*resident) (f finding) {
 	fix := v.Fix
@@ -222,7 +225,7 @@ func closedPDB(node string, v pdb.Verdict, pods []*resident) (f finding) {
 	case v.Outcome == pdb.NeverOpens:
 		f = blockingFinding("The drain of node %s cannot evict %s, because PDB %s never allows an eviction: %s. %s", node, listPods(pods), nameOf(v.PDB), v.Why, fix)
 	case v.Outcome == pdb.OpensAfterRepair:
-		f = blockingFinding("The drain of node %s cannot evict %s, because PDB %s allows no eviction now: %s. %s", node, listPods(pods), nameOf(v.PDB), v.Why, fix)
+		f = blockingFinding(awaitsRepairText, node, listPods(pods), nameOf(v.PDB), v.Why, fix)
 	case v.Outcome == pdb.OpensAfterCordon:
 		f = noteFinding("On node %s, PDB %s holds %s at first: %s.", node, nameOf(v.PDB), listPods(pods), v.Why)
 	default:

@@ -340,6 +340,20 @@ func TestRoomFindingsInOrder(t *testing.T) {
 	})
 }
 
+func TestASickPodMayRecoverByItsDrain(t *testing.T) {
+	verdictFor := func(nodes ...string) Verdict {
+		c := surveyedNodes("a1 a2 a3")
+		makeUnready(&c.addPods("web", 6, "a1 a2 a3")[2]) // each pod can only return to its node
+		status := &c.addPDB("web", 3, 1).Status
+		status.CurrentHealthy = 2
+		status.DisruptionsAllowed = 0
+		return verdictOf(c.survey(t).roomFindings(nodes, false))
+	}
+	require.Equal(t, Unknown, verdictFor("a1", "a2", "a3"))
+	require.Equal(t, Unknown, verdictFor("a3", "a2", "a1"))
+	require.Equal(t, Blocks, verdictFor("a1", "a2"), "nothing restarts the sick pod")
+}
+
 func TestMergeOutlooks(t *testing.T) {
 	doubt := []finding{unknownFinding("It may never become empty.")}
 	require.Equal(t, Unknown, verdictOf(mergeOutlooks(nil, doubt)), "a doubt that only the earlier drains cause")

@@ -117,7 +117,12 @@ func compareNames(a, b *resident) int {
 // isControlledBy reports whether the pod's controller is of that kind, and one of Kubernetes' own.
 func (r *resident) isControlledBy(kind string) bool {
 	owner := metav1.GetControllerOfNoCopy(r.Pod)
-	return owner != nil && owner.Kind == kind && (owner.APIVersion == "apps/v1" || owner.APIVersion == "batch/v1")
+	return owner != nil && owner.Kind == kind && slices.Contains([]string{"v1", "apps/v1", "batch/v1"}, owner.APIVersion)
+}
+
+// isInterchangeable reports whether one of Kubernetes' controllers replaces the pod by one with another name, and the same PVCs.
+func (r *resident) isInterchangeable() bool {
+	return slices.ContainsFunc([]string{"ReplicaSet", "ReplicationController", "Job"}, r.isControlledBy)
 }
 
 // ordinalInName returns the index of a StatefulSet's pod.
