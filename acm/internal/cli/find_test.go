@@ -46,7 +46,7 @@ func TestFindSubjects(t *testing.T) {
 	t.Run("a folder that has lost its rules", func(t *testing.T) {
 		dir := folderWith(t, map[string]string{"policy.yaml": plainPolicy + "  rego: " + regoInFolder + "\n"})
 		requireOutput(t, 1, "restore the Rego files", "policy", dir)
-		requireOutput(t, 1, "restore the Rego files", "test", dir)
+		requireOutput(t, 1, "lacks the folder's rules", "test", dir)
 	})
 	t.Run("a shared rule that no Policy reads", func(t *testing.T) {
 		const keeps = `deny contains {"code": "shop.keep", "message": "keep"} if input.operation.leaves` + "\n"
