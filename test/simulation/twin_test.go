@@ -120,6 +120,14 @@ func (w *twin) requireWayOut() *v1alpha1.RootCause {
 	return cause
 }
 
+// requireHeld requires that the set waits with all members up, and that its cause says so.
+func (w *twin) requireHeld(why string) {
+	w.t.Helper()
+	require.False(w.t, w.ends())
+	require.Empty(w.t, w.downMembers(), w.Tail(60))
+	require.Contains(w.t, w.requireWayOut().Message, why)
+}
+
 // podChanges returns how the operator has created and deleted Pods since that line of the log, as "+db-3 -db-2".
 func (w *twin) podChanges(since int) string {
 	var changes []string
@@ -250,6 +258,65 @@ func TestWayBack(t *testing.T) {
 				w.machineEdit(w.ctx, node.Name, "joins the pool", func(n *corev1.Node) { n.Labels["pool"] = "new" })
 			}
 			require.True(t, w.ends(), w.Tail(60))
+		})
+	}
+	onCordonedNode := func(t *testing.T) *twin {
+		w := newTwin(t, byMajority)
+		w.localDisks = true
+		w.start()
+		w.machineEdit(w.ctx, "n1", "is cordoned", func(n *corev1.Node) { n.Spec.Unschedulable = true })
+		newImage.write(w.manifest)
+		w.apply()
+		w.requireHeld("cordoned")
+		return w
+	}
+	t.Run("a pod stays with its disk on a cordoned node", func(t *testing.T) {
+		w := onCordonedNode(t)
+		w.machineEdit(w.ctx, "n1", "is open", func(n *corev1.Node) { n.Spec.Unschedulable = false })
+		require.True(t, w.ends(), w.Tail(60))
+	})
+	t.Run("the drain of that node goes on", func(t *testing.T) {
+		w := onCordonedNode(t)
+		held := w.pod("db-1").UID
+		w.evict(w.ctx, "db-1")
+		w.ends()
+		require.True(t, w.pod("db-1") == nil || w.pod("db-1").UID != held, w.Tail(60))
+	})
+	t.Run("a pod stays until a neighbor makes room", func(t *testing.T) {
+		cpus := func(n string) corev1.ResourceList {
+			return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(n)}
+		}
+		w := newTwin(t, byMajority)
+		w.localDisks = true
+		w.start()
+		node := w.pod("db-1").Spec.NodeName
+		sized := w.machine(node).DeepCopy()
+		sized.Status.Allocatable = cpus("64")
+		w.nodes.must(w.user.Status().Update(w.ctx, sized))
+		neighbor := &corev1.Pod{Namespace: "other", Name: "batch"}
+		neighbor.Spec = corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "batch"}}}
+		neighbor.Spec.Containers[0].Resources.Requests = cpus("40")
+		w.nodes.must(w.user.Create(w.ctx, neighbor))
+		w.manifest.template.Spec.Containers[0].Resources.Requests = cpus("30")
+		newImage.write(w.manifest)
+		w.apply()
+		w.requireHeld("other pods leave 24")
+		w.nodes.must(w.user.Delete(w.ctx, neighbor))
+		require.True(t, w.ends(), w.Tail(60))
+	})
+	for _, localDisks := range []bool{false, true} {
+		t.Run(fmt.Sprint("a pod stays until the template's PVC exists, local disks ", localDisks), func(t *testing.T) {
+			w := newTwin(t, byMajority)
+			w.localDisks = localDisks
+			w.start()
+			w.manifest.template.Spec.Volumes = []corev1.Volume{{Name: "shared", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "nope"}}}
+			newImage.write(w.manifest)
+			w.apply()
+			w.requireHeld("PVC nope, which does not exist")
+			first := w.pod("db-2").UID
+			w.nodes.must(w.user.Create(w.ctx, &corev1.PersistentVolumeClaim{Namespace: w.set().Namespace, Name: "nope"}))
+			w.ends()
+			require.NotEqual(t, first, w.pod("db-2").UID, w.Tail(60))
 		})
 	}
 	t.Run("no update stops a pod on the disk of a retired node", func(t *testing.T) {

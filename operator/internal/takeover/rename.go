@@ -52,7 +52,7 @@ func checkRename(v *view, s *v1alpha1.StatefulPod, r *report) {
 
 // requestRename prepares all that could fail once the pod is down, and then asks for its restart.
 func requestRename(v *view, s *v1alpha1.StatefulPod, pod *corev1.Pod) step {
-	if next := createRenamedPVCs(v, s); !next.isZero() {
+	if next := createRenamedPVCs(v, pvcRenames(v, s)); !next.isZero() {
 		return next
 	}
 	var writes []write
@@ -121,10 +121,11 @@ func replaceStoppedPod(v *view, pod *corev1.Pod) step {
 		// The kubelet deletes a Pod once more, without a grace period, when its containers have stopped and its volumes are unmounted.
 		return step{waitsFor: "pod " + pod.Name + " to stop"}
 	}
-	if next := createRenamedPVCs(v, old); !next.isZero() {
+	renames := pvcRenames(v, old)
+	if next := createRenamedPVCs(v, renames); !next.isZero() {
 		return next
 	}
-	if next := bindRenamedPVCs(v, old); !next.isZero() {
+	if next := bindRenamedPVCs(v, index, renames); !next.isZero() {
 		return next
 	}
 	return step{writes: []write{createWrite(toRenamedStatefulPod(v, old))}}

@@ -77,29 +77,16 @@ func checkPVCRename(v *view, rename pvcRename, r *report) {
 	}
 }
 
-// noteScaledInPVCs names the PVCs of swapped pods that were scaled in. They keep their names, so a StatefulSet does not find them.
-func noteScaledInPVCs(v *view, r *report) {
-	inUse := spodstate.NewestByIndex(v.statefulPods.Items)
-	for i := range v.pvcs.Items {
-		c := &v.pvcs.Items[i]
-		index, incarnation, ok := v1alpha1.IdentityOf(c.Labels)
-		if ok && c.Labels[v1alpha1.LabelSet] == v.name && incarnation > 0 && inUse[index] == nil {
-			r.addNote("PVC %s stays, but a later pod %s will not get it. To keep using it, scale out before you give the set back.",
-				c.Name, v1alpha1.PodName(v.name, index, 0))
-		}
-	}
-}
-
 func mountsPVC(pod *corev1.Pod, pvc string) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 		return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == pvc
 	})
 }
 
-// createRenamedPVCs returns the next step that creates the pod's new PVCs, or the zero step if all exist. They stay Pending, so the
+// createRenamedPVCs returns the next step that creates the new PVCs, or the zero step if all exist. They stay Pending, so the
 // pod may still run.
-func createRenamedPVCs(v *view, s *v1alpha1.StatefulPod) step {
-	for _, rename := range pvcRenames(v, s) {
+func createRenamedPVCs(v *view, renames []pvcRename) step {
+	for _, rename := range renames {
 		switch {
 		case rename.to == nil:
 			return step{writes: []write{createWrite(rename.newPVC())}}
@@ -124,12 +111,16 @@ func freePVCName(v *view, c *corev1.PersistentVolumeClaim) step {
 	return rename.bindStep()
 }
 
-// bindRenamedPVCs returns the next step that gives the stopped pod's PVs to its new PVCs, or the zero step if they have them.
-func bindRenamedPVCs(v *view, s *v1alpha1.StatefulPod) step {
-	for _, rename := range pvcRenames(v, s) {
+// bindRenamedPVCs returns the next step that gives the PVs of an index without a running pod to its new PVCs, or the zero step if they
+// have them.
+func bindRenamedPVCs(v *view, index int32, renames []pvcRename) step {
+	if writes := retireOtherPVCs(v, index, renames); len(writes) > 0 {
+		return step{writes: writes}
+	}
+	for _, rename := range renames {
 		// This write also makes the PV controller read the PVC again, which it would otherwise do only every 15 seconds.
 		label := patchWrites(rename.to, func(c *corev1.PersistentVolumeClaim) {
-			c.Labels = mergeMaps(c.Labels, identityLabels(v.set, s.Spec.Index))
+			c.Labels = mergeMaps(c.Labels, identityLabels(v.set, index))
 		})
 		if !rename.isDone() || len(label) > 0 {
 			next := rename.bindStep()
@@ -138,6 +129,23 @@ func bindRenamedPVCs(v *view, s *v1alpha1.StatefulPod) step {
 		}
 	}
 	return step{}
+}
+
+// retireOtherPVCs returns the writes that take the replacement number from the PVCs of the index's other swaps. The renamed PVCs get
+// the number 0, so those would pass for newer.
+func retireOtherPVCs(v *view, index int32, renames []pvcRename) (writes []write) {
+	for _, c := range pvcsOfSet(v) {
+		of, incarnation, ok := v1alpha1.IdentityOf(c.Labels)
+		isRenamed := slices.ContainsFunc(renames, func(r pvcRename) bool { return r.from.Name == c.Name })
+		if ok && of == index && incarnation > 0 && !isRenamed {
+			writes = append(writes, patchWrites(&c, func(c *corev1.PersistentVolumeClaim) { delete(c.Labels, v1alpha1.LabelIncarnation) })...)
+		}
+	}
+	return writes
+}
+
+func pvcsOfSet(v *view) []corev1.PersistentVolumeClaim {
+	return slices.DeleteFunc(slices.Clone(v.pvcs.Items), func(c corev1.PersistentVolumeClaim) bool { return c.Labels[v1alpha1.LabelSet] != v.name })
 }
 
 // newPVC returns the PVC of the new name. It names the PV, so no provisioner creates an empty one for it.

@@ -228,26 +228,77 @@ func TestRename(t *testing.T) {
 	})
 }
 
+// leftByScaleIn labels the PVC as that of a pod of index 2.
+func (c *swappedSet) leftByScaleIn(pvc string, incarnation int, annotations map[string]string) {
+	v := c.view()
+	left := findByName(v.pvcs.Items, pvc)
+	left.Labels = mergeMaps(identityLabels(v.set, 2), map[string]string{v1alpha1.LabelIncarnation: fmt.Sprint(incarnation)})
+	left.Annotations = annotations
+	require.NoError(c, c.Update(c.Context(), left))
+}
+
+func TestRenameAfterScaleIn(t *testing.T) {
+	const kept = "data-db-2-old-u-data-d"
+	pvcs := []string{"data-db-2", "data-db-2-i1", "data-db-2-i2"}
+	for name, c := range map[string]struct {
+		specs []string
+		// calledOff are the PVCs of replacements that were never available.
+		calledOff []string
+		// want has the new names of pvcs.
+		want []string
+	}{
+		"the last swap has the data": {[]string{"index: 1"}, nil, []string{kept, "data-db-2-i1", "data-db-2"}},
+		"no pod is left":             {nil, nil, []string{kept, "data-db-2-i1", "data-db-2"}},
+		"one swap was called off":    {nil, pvcs[2:], []string{kept, "data-db-2", "data-db-2-i2"}},
+		"all swaps were called off":  {nil, pvcs[1:], pvcs},
+	} {
+		t.Run(name, func(t *testing.T) {
+			set := newSwappedSet(t, c.specs, pvcs...)
+			for incarnation, pvc := range pvcs {
+				var annotations map[string]string
+				if slices.Contains(c.calledOff, pvc) {
+					annotations = map[string]string{v1alpha1.AnnotationFilling: "true"}
+				}
+				set.leftByScaleIn(pvc, incarnation, annotations)
+			}
+			require.Empty(t, set.run())
+			for i, pvc := range pvcs {
+				require.Equal(t, c.want[i], set.volumes()["pv-"+pvc])
+			}
+			require.Len(t, set.view().pvcs.Items, len(pvcs)+len(c.specs))
+		})
+	}
+	t.Run("a pod is scaled in after its rename", func(t *testing.T) {
+		set := newSwappedSet(t, []string{"index: 2, incarnation: 2"}, "data-db-2-i1")
+		set.leftByScaleIn("data-db-2-i1", 1, nil)
+		require.Empty(t, set.run())
+		require.NoError(t, set.Delete(t.Context(), findByName(set.view().statefulPods.Items, "db-2")))
+		require.Empty(t, set.run())
+		require.Equal(t, "data-db-2", set.volumes()["pv-data-db-2-i2"])
+	})
+}
+
 func withSwappedPod() *view {
 	v := withSet()
 	edit(&v.statefulPods.Items[1], "{metadata: {name: db-2-i1}, spec: {incarnation: 1}}")
 	edit(&v.pods.Items[1], "{metadata: {name: db-2-i1}, spec: {volumes: [{persistentVolumeClaim: {claimName: data-db-2-i1}}]}}")
 	edit(&v.pvcs.Items[1], "{metadata: {uid: u}, spec: {volumeName: old}, status: {phase: Bound}}")
 	add(&v.pvcs.Items, "{metadata: {name: data-db-2-i1}, spec: {volumeName: new}}")
+	add(&v.pvcs.Items, `{metadata: {name: data-db-3-i1, labels: {assent.dev/set: db, assent.dev/index: "3", assent.dev/incarnation: "1"}}, spec: {volumeName: left}}`)
 	return v
 }
 
 func TestCheckRename(t *testing.T) {
 	v := withSwappedPod()
-	add(&v.pvcs.Items, `metadata: {name: data-db-3-i1, labels: {assent.dev/set: db, assent.dev/index: "3", assent.dev/incarnation: "1"}}`)
 	v.set.Spec.Paused = v1alpha1.PausedAll
 	j, notes := converted(t, giveBack{}, v)
 	require.Equal(t, "All", j.StatefulSet.Annotations["assent.dev/paused"])
-	for _, want := range []string{"db-2-i1 restarts as db-2", "hostname db-2-i1 becomes db-2", "keeps its data as data-db-2-old-u", "pod db-3 will not get it"} {
+	for _, want := range []string{"db-2-i1 restarts as db-2", "hostname db-2-i1 becomes db-2", "keeps its data as data-db-2-old-u", "data-db-3-i1 becomes data-db-3"} {
 		require.Contains(t, notes, want)
 	}
 	requireRefusals(t, giveBack{}, withSwappedPod, map[string]func(*view){
-		"data-db-2-i1 has no volume yet": func(v *view) { v.pvcs.Items[2].Spec.VolumeName = "" },
+		"data-db-2-i1 has no volume yet":   func(v *view) { v.pvcs.Items[2].Spec.VolumeName = "" },
+		"data-db-3-i1 has lost its volume": func(v *view) { v.pvcs.Items[3].Status.Phase = corev1.ClaimLost },
 		"pod backup uses PVC data-db-2,": func(v *view) {
 			add(&v.otherPods, "{metadata: {name: backup}, spec: {volumes: [{persistentVolumeClaim: {claimName: data-db-2}}]}}")
 		},

@@ -57,7 +57,7 @@ func noteRestarts(v *view, r *report) {
 	}
 }
 
-// beginRestart returns the next step towards a restart, or the zero step if no pod needs one. The set must have passed the checks.
+// beginRestart returns the next step towards a restart or a rename, or the zero step if none is needed. The set must have passed the checks.
 // Gates come last, because every other restart removes the pod's gate too.
 func beginRestart(v *view) step {
 	if v.set == nil {
@@ -67,7 +67,7 @@ func beginRestart(v *view) step {
 	swapped := swappedPods(v)
 	gated := findPod(v, isGated)
 	if canary == nil && len(swapped) == 0 && gated == nil {
-		return step{}
+		return renameScaledInPVCs(v)
 	}
 	dropFields := patchWrites(v.set, func(set *v1alpha1.LiStatefulSet) {
 		set.Spec.Canaries = nil

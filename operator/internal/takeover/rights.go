@@ -34,14 +34,17 @@ var rights = []right{
 	{"assent.dev", "statefulpods/finalizers", "update"},
 }
 
-// rightsToRename returns the further rights that the swapped pods of a set need.
-func rightsToRename(v *view) []right {
-	swapped := swappedPods(v)
-	if v.set == nil || len(swapped) == 0 {
+// rightsToRename returns the further rights that the swaps of a set need.
+func rightsToRename(v *view) (needed []right) {
+	if v.set == nil {
 		return nil
 	}
-	needed := []right{{"assent.dev", "statefulpods", "patch delete"}, {"assent.dev", "listatefulsets/finalizers", "update"}}
-	if slices.ContainsFunc(swapped, func(s *v1alpha1.StatefulPod) bool { return len(pvcRenames(v, s)) > 0 }) {
+	swapped := swappedPods(v)
+	if len(swapped) > 0 {
+		needed = []right{{"assent.dev", "statefulpods", "patch delete"}, {"assent.dev", "listatefulsets/finalizers", "update"}}
+	}
+	renamesPVCs := func(s *v1alpha1.StatefulPod) bool { return len(pvcRenames(v, s)) > 0 }
+	if slices.ContainsFunc(swapped, renamesPVCs) || len(scaledInRenames(v)) > 0 {
 		needed = append(needed, right{"", "persistentvolumeclaims", "create"}, right{"", pvResource, "get patch"})
 	}
 	return needed

@@ -42,7 +42,7 @@ func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	checkConsents(v, template, r)
 	noteRestarts(v, r)
 	checkSetPods(v, next, r)
-	noteScaledInPVCs(v, r)
+	checkScaledInPVCs(v, r)
 	j := &journal{Command: commandGiveBack, From: set.UID, StatefulSet: next}
 	if err := recordUnknownOfSet(v, template, j); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)

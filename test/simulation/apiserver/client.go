@@ -299,8 +299,12 @@ func listKind(list client.ObjectList, scheme *runtime.Scheme) (schema.GroupVersi
 func fill(list client.ObjectList, objects []client.Object, opts []client.ListOption) error {
 	o := client.ListOptions{}
 	o.ApplyOptions(opts)
+	node, byNode := "", false
 	if o.FieldSelector != nil && !o.FieldSelector.Empty() {
-		return apierrors.NewBadRequest("the simulated API server knows no field selectors")
+		node, byNode = o.FieldSelector.RequiresExactMatch("spec.nodeName")
+		if _, isOfPods := list.(*corev1.PodList); !byNode || !isOfPods || len(o.FieldSelector.Requirements()) > 1 {
+			return apierrors.NewBadRequest("the simulated API server knows no field selector but a Pod's spec.nodeName")
+		}
 	}
 	selected := make([]client.Object, 0, len(objects))
 	for _, obj := range objects {
@@ -308,6 +312,9 @@ func fill(list client.ObjectList, objects []client.Object, opts []client.ListOpt
 			continue
 		}
 		if o.LabelSelector != nil && !o.LabelSelector.Matches(labelSet(obj.GetLabels())) {
+			continue
+		}
+		if byNode && obj.(*corev1.Pod).Spec.NodeName != node {
 			continue
 		}
 		selected = append(selected, obj)

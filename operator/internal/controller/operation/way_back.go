@@ -9,12 +9,14 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/plan/lifecycle"
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
@@ -96,8 +98,7 @@ func (c *Controller) checkWayBack(ctx context.Context, in *plan.Input, app *appl
 	return nil
 }
 
-// whyUnplaceable returns why the successor cannot run on its node. The cache has only the pods of sets, and others may even out a spread.
-// So a live read confirms an obstacle.
+// whyUnplaceable returns why the scheduler could not place the successor.
 func (c *Controller) whyUnplaceable(ctx context.Context, in *plan.Input, way plan.WayBack) (why v1alpha1.Reason, err error) {
 	s := way.Successor
 	revision, err := c.revisionOf(ctx, types.NamespacedName{Namespace: s.Namespace, Name: s.Spec.Revision})
@@ -108,12 +109,38 @@ func (c *Controller) whyUnplaceable(ctx context.Context, in *plan.Input, way pla
 	if err != nil {
 		return v1alpha1.Reason{Code: acmrequest.CodePodRefused, Message: err.Error()}, nil
 	}
-	for _, from := range []client.Reader{c.deps.Cached, c.deps.Live} {
-		pods := &corev1.PodList{}
-		if err := from.List(ctx, pods, client.InNamespace(s.Namespace), kube.Shared); err != nil {
-			return why, fmt.Errorf("listing the neighbors of %s: %w", s.Name, err)
+	for _, pvc := range plan.NewPVCs(next, in.Pods) {
+		err := c.deps.Live.Get(ctx, types.NamespacedName{Namespace: s.Namespace, Name: pvc}, &corev1.PersistentVolumeClaim{})
+		if apierrors.IsNotFound(err) {
+			return plan.MissingPVC(s.Name, pvc), nil
+		} else if err != nil {
+			return why, fmt.Errorf("reading PVC %s: %w", pvc, err)
 		}
-		why = plan.WhyUnplaceable(next, way.Node, in.Nodes, pods.Items)
+	}
+	if way.Node == "" {
+		return why, nil
+	}
+	return c.whyNotOnNode(ctx, in, next, way.Node)
+}
+
+// whyNotOnNode returns why the pod cannot run on the node. The cache has only the pods of sets, and others may even out a spread.
+// So a live read confirms an obstacle.
+func (c *Controller) whyNotOnNode(ctx context.Context, in *plan.Input, next *corev1.Pod, node string) (why v1alpha1.Reason, err error) {
+	onNode := &corev1.PodList{}
+	readers := []client.Reader{c.deps.Cached, c.deps.Live}
+	if nodefit.Grows(next, in.Pods) {
+		readers = []client.Reader{c.deps.Live} // any pod may take the room
+		// An operator for some namespaces may not list the others.
+		if err := c.deps.Live.List(ctx, onNode, client.MatchingFields{"spec.nodeName": node}); err != nil && !apierrors.IsForbidden(err) {
+			return why, fmt.Errorf("listing the pods on node %s: %w", node, err)
+		}
+	}
+	for _, from := range readers {
+		pods := &corev1.PodList{}
+		if err := from.List(ctx, pods, client.InNamespace(next.Namespace), kube.Shared); err != nil {
+			return why, fmt.Errorf("listing the neighbors of %s: %w", next.Name, err)
+		}
+		why = plan.WhyUnplaceable(next, node, in.Nodes, pods.Items, onNode.Items)
 		if why.Code == "" {
 			break
 		}

@@ -141,20 +141,40 @@ func (r *review) checkTemplates() {
 	old := map[string][]byte{}
 	for i := range r.Old.Spec.Canaries {
 		c := &r.Old.Spec.Canaries[i]
-		if _, raw, err := listatefulset.CanaryTemplate(r.Old, c); err == nil {
+		if _, raw, err := listatefulset.CanaryTemplate(r.Old.Spec.Template.Raw, c); err == nil {
 			old[c.Name] = raw
 		}
 	}
 	for i := range r.Set.Spec.Canaries {
 		c := &r.Set.Spec.Canaries[i]
-		path, raw, err := listatefulset.CanaryTemplate(r.Set, c)
+		path, raw, err := listatefulset.CanaryTemplate(r.Set.Spec.Template.Raw, c)
 		switch {
 		case err == nil:
-			r.checkTemplate(path, raw, old[c.Name])
+			t := r.checkTemplate(path, raw, old[c.Name])
+			if t != nil && r.main != nil && c.Patch != "" && !bytes.Equal(raw, old[c.Name]) {
+				r.warnOfAddedContainers(path, &t.Spec)
+			}
 		case old[c.Name] != nil || !reflect.DeepEqual(r.Set.Spec.Canaries, r.Old.Spec.Canaries):
 			r.addProblem("%s", err)
 		}
 	}
+}
+
+// warnOfAddedContainers warns of each container that only a canary's patch has. A mistyped name adds one.
+func (r *review) warnOfAddedContainers(path string, patched *corev1.PodSpec) {
+	warn := func(containers, ofTemplate []corev1.Container) {
+		var known []string
+		for i := range ofTemplate {
+			known = append(known, ofTemplate[i].Name)
+		}
+		for i := range containers {
+			if name := containers[i].Name; len(known) > 0 && !slices.Contains(known, name) {
+				r.addWarning("%s: adds the container %s; to change one of spec.template, write its name: %s", path, name, strings.Join(known, ", "))
+			}
+		}
+	}
+	warn(patched.InitContainers, r.main.Spec.InitContainers)
+	warn(patched.Containers, r.main.Spec.Containers)
 }
 
 // collectPVCTemplates adds the PVC templates whose unknown fields have changed to the verdict.

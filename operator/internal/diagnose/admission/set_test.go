@@ -222,6 +222,18 @@ func TestAClaimThatNobodyMountsIsWarnedOf(t *testing.T) {
 	require.Equal(t, []string{"spec.volumeClaimTemplates[wal]: no container of spec.template mounts it, so its PVCs stay empty"}, evaluate(s, nil).Warnings)
 }
 
+func TestAPatchThatAddsAContainerIsWarnedOf(t *testing.T) {
+	for container, want := range map[string][]string{
+		"main": nil,
+		"mian": {"spec.canaries[new].patch: adds the container mian; to change one of spec.template, write its name: main"},
+	} {
+		s := three()
+		canaries(v1alpha1.Canary{Name: "new", Indices: []int32{1}, Patch: "spec: {containers: [{name: " + container + ", image: db:2}]}"})(s)
+		require.Equal(t, want, evaluate(s, three()).Warnings)
+		require.Empty(t, evaluate(s, s).Warnings, "it is said once")
+	}
+}
+
 func TestOnlyNewTemplatesAreWorthTryingOut(t *testing.T) {
 	s := three()
 	s.Spec.Canaries = []v1alpha1.Canary{canary("new", v1alpha1.Canary{Count: ptr.To[int32](1)})}

@@ -1,18 +1,22 @@
 package nodefit
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelper "k8s.io/component-helpers/resource"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/internal/model/podstate"
 	"assent.dev/assent/operator/internal/model/storage"
 )
 
 // RuleAgainstReturn names the rule that keeps a pod off a node once the present Pod of its name is gone. It returns "" if there is none, or if
-// the node is unknown. A cordon, and room that other pods take, do not count: both end without a change of the pod.
+// the node is unknown. pods are those of its namespace, and also all of that node if the pod Grows.
 //
 // Pod affinity does not count either, since it may select pods of any namespace, which the caller does not have.
 func RuleAgainstReturn(pod *corev1.Pod, nodeName string, nodes []corev1.Node, pods []corev1.Pod) string {
@@ -26,17 +30,89 @@ func RuleAgainstReturn(pod *corev1.Pod, nodeName string, nodes []corev1.Node, po
 		return "its nodeSelector or node affinity excludes that node"
 	case !ToleratesNode(node, pod):
 		return "it does not tolerate a taint of that node"
+	case node.Spec.Unschedulable && !ToleratesCordon(pod):
+		return "that node is cordoned; uncordon it once nobody works on it"
 	}
-	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
+	return cmp.Or(roomAgainstReturn(pod, node, pods), neighborsAgainstReturn(pod, node, nodes, pods))
+}
+
+// Present returns the Pod that has the name of the pod now, or nil.
+func Present(pod *corev1.Pod, pods []corev1.Pod) *corev1.Pod {
+	at := slices.IndexFunc(pods, func(other corev1.Pod) bool { return hasSameName(&other, pod) })
+	if at < 0 {
+		return nil
+	}
+	return &pods[at]
+}
+
+func hasSameName(a, b *corev1.Pod) bool { return a.Namespace == b.Namespace && a.Name == b.Name }
+
+// Grows reports whether the pod requests more of something than the present Pod of its name. Otherwise it fits where that one is.
+func Grows(pod *corev1.Pod, pods []corev1.Pod) bool {
+	present := Present(pod, pods)
+	return present != nil && len(growthOf(pod, present)) > 0
+}
+
+// growthOf returns those requests of the pod that exceed the present Pod's.
+func growthOf(pod, present *corev1.Pod) Resources {
+	had := RequestsOf(present)
+	more := ResourcesOf(requestsOnceCreated(pod))
+	maps.DeleteFunc(more, func(name corev1.ResourceName, amount int64) bool { return amount <= had[name] })
+	return more
+}
+
+// requestsOnceCreated returns the requests of a pod that the API server has not seen yet. That takes a limit for a missing request (SetDefaults_Pod).
+func requestsOnceCreated(pod *corev1.Pod) corev1.ResourceList {
+	pod = pod.DeepCopy()
+	for _, containers := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
+		for i := range containers {
+			requests := corev1.ResourceList{}
+			maps.Copy(requests, containers[i].Resources.Limits)
+			maps.Copy(requests, containers[i].Resources.Requests)
+			containers[i].Resources.Requests = requests
+		}
+	}
+	return resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
+}
+
+// roomAgainstReturn is the part of RuleAgainstReturn that depends on the node's size.
+func roomAgainstReturn(pod *corev1.Pod, node *corev1.Node, pods []corev1.Pod) string {
+	requests := requestsOnceCreated(pod)
 	needed := ResourcesOf(requests)
-	if at := slices.IndexFunc(pods, func(other corev1.Pod) bool { return other.Name == pod.Name }); at >= 0 {
-		needed = needed.Without(Unlisted(&pods[at], node))
+	present := Present(pod, pods)
+	if present != nil {
+		needed = growthOf(pod, present).Without(Unlisted(present, node))
 	}
 	size := ResourcesOf(node.Status.Allocatable)
 	if _, short := (Room{Size: size, Free: size}).After(needed); short != "" {
 		return fmt.Sprintf("it requests %s of %s, and the whole node has %s", new(requests[short]), short, new(node.Status.Allocatable[short]))
 	}
-	return neighborsAgainstReturn(pod, node, nodes, pods)
+	// Only admission gives a pod its priority. With another class than the present Pod, it may preempt any neighbor.
+	if present == nil || !slices.Contains([]string{"", present.Spec.PriorityClassName}, pod.Spec.PriorityClassName) {
+		return ""
+	}
+	free := maps.Clone(size)
+	for i := range pods {
+		if other := &pods[i]; other != present && other.Spec.NodeName == node.Name && !makesRoom(other, present) {
+			free.Subtract(RequestsOf(other))
+		}
+	}
+	_, short := Room{Size: size, Free: free}.After(needed)
+	if short == "" {
+		return ""
+	}
+	left := resource.NewQuantity(max(0, free[short]), requests[short].Format)
+	if short == corev1.ResourceCPU {
+		left.SetMilli(max(0, free[short]))
+	}
+	return fmt.Sprintf("it requests %s of %s, and other pods leave %s; move one of those, or request less", new(requests[short]), short, left)
+}
+
+// makesRoom reports whether the neighbor ends by itself, or kube-scheduler would preempt it for the pod.
+func makesRoom(neighbor, pod *corev1.Pod) bool {
+	preempts := ptr.Deref(pod.Spec.PreemptionPolicy, corev1.PreemptLowerPriority) != corev1.PreemptNever
+	isLower := ptr.Deref(neighbor.Spec.Priority, 0) < ptr.Deref(pod.Spec.Priority, 0)
+	return podstate.Terminal(neighbor) || neighbor.DeletionTimestamp != nil || (preempts && isLower)
 }
 
 // neighborsAgainstReturn is the part of RuleAgainstReturn that depends on other pods.
@@ -52,7 +128,7 @@ func neighborsAgainstReturn(pod *corev1.Pod, node *corev1.Node, nodes []corev1.N
 	}
 	var others []*corev1.Pod
 	for i := range pods {
-		if pods[i].Name != pod.Name && !podstate.Terminal(&pods[i]) {
+		if !hasSameName(&pods[i], pod) && !podstate.Terminal(&pods[i]) {
 			others = append(others, &pods[i])
 		}
 	}

@@ -52,7 +52,11 @@ func TestRuleAgainstReturn(t *testing.T) {
 			requests("3Gi")(s, n)
 			n.Status.Allocatable = nil
 		}, "b", ""},
-		"a cordon":                        {taint(corev1.TaintNodeUnschedulable), "b", ""},
+		"a cordon": {func(_ *corev1.PodSpec, n *corev1.Node) { n.Spec.Unschedulable = true }, "b", "cordoned"},
+		"a tolerated cordon": {func(s *corev1.PodSpec, n *corev1.Node) {
+			n.Spec.Unschedulable = true
+			s.Tolerations = []corev1.Toleration{{Key: corev1.TaintNodeUnschedulable, Operator: corev1.TolerationOpExists}}
+		}, "b", ""},
 		"a taint":                         {taint("reserved"), "b", "taint"},
 		"an even spread":                  {spread, "b", ""},
 		"an uneven spread":                {spread, "a", "maxSkew 1"},
@@ -79,4 +83,44 @@ func TestRuleAgainstReturnWithAnExtendersResource(t *testing.T) {
 	pod := corev1.Pod{Spec: corev1.PodSpec{NodeName: "a", Containers: make([]corev1.Container, 1)}}
 	pod.Spec.Containers[0].Resources.Requests = corev1.ResourceList{"example.com/gpu-memory": resource.MustParse("1")}
 	require.Empty(t, RuleAgainstReturn(&pod, "a", []corev1.Node{node}, []corev1.Pod{pod}))
+}
+
+func TestRuleAgainstReturnBesideANeighbor(t *testing.T) {
+	cpus := func(n string) corev1.ResourceList {
+		return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(n)}
+	}
+	podWith := func(namespace, n string) corev1.Pod {
+		return corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "db-0"},
+			Spec:       corev1.PodSpec{NodeName: "a", Containers: []corev1.Container{{Resources: corev1.ResourceRequirements{Requests: cpus(n)}}}},
+		}
+	}
+	type pods struct{ next, present, neighbor corev1.Pod }
+	for name, c := range map[string]struct {
+		change func(*pods)
+		stays  bool
+	}{
+		"too little is left":   {func(*pods) {}, true},
+		"just enough is left":  {func(p *pods) { p.next = podWith("shop", "24") }, false},
+		"it asks for no more":  {func(p *pods) { p.present = podWith("shop", "30") }, false},
+		"a limit alone":        {func(p *pods) { p.next.Spec.Containers[0].Resources = corev1.ResourceRequirements{Limits: cpus("30")} }, true},
+		"on another node":      {func(p *pods) { p.neighbor.Spec.NodeName = "b" }, false},
+		"the neighbor is done": {func(p *pods) { p.neighbor.Status.Phase = corev1.PodSucceeded }, false},
+		"the neighbor stops":   {func(p *pods) { p.neighbor.DeletionTimestamp = new(metav1.Now()) }, false},
+		"it preempts":          {func(p *pods) { p.present.Spec.Priority = new(int32(1)) }, false},
+		"it never preempts": {func(p *pods) {
+			p.present.Spec.Priority = new(int32(1))
+			p.present.Spec.PreemptionPolicy = new(corev1.PreemptNever)
+		}, true},
+		"a new class may preempt": {func(p *pods) { p.next.Spec.PriorityClassName = "high" }, false},
+	} {
+		p := pods{podWith("shop", "30"), podWith("shop", "1"), podWith("other", "40")}
+		c.change(&p)
+		node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Status: corev1.NodeStatus{Allocatable: cpus("64")}}
+		want := ""
+		if c.stays {
+			want = "it requests 30 of cpu, and other pods leave 24; move one of those, or request less"
+		}
+		require.Equal(t, want, RuleAgainstReturn(&p.next, "a", []corev1.Node{node}, []corev1.Pod{p.neighbor, p.present}), name)
+	}
 }

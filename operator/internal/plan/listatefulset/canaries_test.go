@@ -173,6 +173,22 @@ func TestAPatchFollowsTheTemplateAndIsPromotedWithoutARestart(t *testing.T) {
 	}
 }
 
+func TestUndoTakesAPatchedCanaryBack(t *testing.T) {
+	w := set("db", 3, "a").canaries(v1alpha1.Canary{Name: "new", Indices: []int32{2}, Patch: "spec: {hostname: h}"}).settle()
+	require.Equal(t, revisionOf("a"), w.Set.Status.CurrentRevision, "a canary is no unfinished rollout")
+	require.Contains(t, w.Set.Status.Summary.WaitingFor, "apply its patch to spec.template")
+	require.Equal(t, revisionOf("b"), w.image("b").settle().Set.Status.CurrentRevision)
+	good := w.Set.Status.Canaries[0].Revision
+
+	w.store(Make(w.image("c").Input))
+	w.StatefulPods[2] = statefulPod("db", 2, w.Set.Status.Canaries[0].Revision)
+	w.store(Make(w.Input))
+	require.Equal(t, revisionOf("b"), w.Set.Status.CurrentRevision)
+
+	w.store(Make(w.edit(func(s *v1alpha1.LiStatefulSetSpec) { s.Revision = revisionOf("b") }).Input))
+	require.Equal(t, good, w.Indexes[0].Spec.Indices[2].Revision)
+}
+
 func TestACanaryThatCannotBeUsedLeavesItsMembersAsTheyAre(t *testing.T) {
 	w := set("db", 4, "a").canaries(byIndex("new", "b", 1), byIndex("other", "c", 2)).settle()
 	broken := v1alpha1.Canary{Name: "new", Indices: []int32{0, 1}, Template: template("b")}

@@ -177,9 +177,13 @@ func (v *view) reminderMessage() string {
 	if r := v.in.Set.Spec.Revision; r != "" {
 		lines = append(lines, "spec.revision keeps the set at "+r+": remove it to go back to spec.template")
 	}
-	for _, c := range v.canaries {
+	for i, c := range v.canaries {
+		promote := "copy its template"
+		if v.in.Set.Spec.Canaries[i].Patch != "" {
+			promote = "apply its patch"
+		}
 		if c.Wanted > 0 {
-			lines = append(lines, fmt.Sprintf("canary %s runs on %s: copy its template to spec.template, or remove the canary", c.Name, c.Indices))
+			lines = append(lines, fmt.Sprintf("canary %s runs on %s: %s to spec.template, or remove the canary", c.Name, c.Indices, promote))
 		}
 	}
 	return joinFew(lines)

@@ -54,15 +54,15 @@ func ReadTemplateAt(path string, raw []byte) (Template, error) {
 	return t, validateTemplate(path, &t.Decoded)
 }
 
-// CanaryTemplate returns the template of the canary's pods, and the path by which errors name it.
-func CanaryTemplate(set *v1alpha1.LiStatefulSet, c *v1alpha1.Canary) (path string, raw []byte, err error) {
+// CanaryTemplate returns the template of the canary's pods, and the path by which errors name it. A patch applies to baseline.
+func CanaryTemplate(baseline []byte, c *v1alpha1.Canary) (path string, raw []byte, err error) {
 	if c.Patch == "" {
 		return "spec.canaries[" + c.Name + "].template", c.Template.Raw, nil
 	}
 	path = "spec.canaries[" + c.Name + "].patch"
 	patch, err := yaml.YAMLToJSONStrict([]byte(c.Patch))
 	if err == nil {
-		raw, err = strategicpatch.StrategicMergePatch(set.Spec.Template.Raw, patch, corev1.PodTemplateSpec{})
+		raw, err = strategicpatch.StrategicMergePatch(baseline, patch, corev1.PodTemplateSpec{})
 	}
 	if err != nil {
 		return path, nil, fmt.Errorf("%s: %w; write a patch such as 'spec: {containers: [{name: main, image: db:2}]}'", path, err)
@@ -71,8 +71,8 @@ func CanaryTemplate(set *v1alpha1.LiStatefulSet, c *v1alpha1.Canary) (path strin
 }
 
 // readCanaryTemplate decodes the result of CanaryTemplate.
-func readCanaryTemplate(set *v1alpha1.LiStatefulSet, c *v1alpha1.Canary) (Template, error) {
-	path, raw, err := CanaryTemplate(set, c)
+func readCanaryTemplate(baseline []byte, c *v1alpha1.Canary) (Template, error) {
+	path, raw, err := CanaryTemplate(baseline, c)
 	if err != nil {
 		return Template{}, err
 	}

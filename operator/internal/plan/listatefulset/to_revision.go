@@ -73,7 +73,7 @@ func toRevisions(in Input, s desired) revisions {
 	}
 	for i := range in.Set.Spec.Canaries {
 		c := &in.Set.Spec.Canaries[i]
-		t, err := readCanaryTemplate(in.Set, c)
+		t, err := readCanaryTemplate(r.baseline.template.Canonical, c)
 		if err != nil {
 			r.canaries[c.Name] = revision{}
 			if r.canaryProblem == nil {

@@ -266,10 +266,16 @@ func differsFromDesired(e v1alpha1.StagedIndex, pod *v1alpha1.StatefulPod) bool 
 }
 
 // currentRevision returns the Revision that all pods run. While they differ, it returns the last one that they had in common.
+// A pod that runs what its canary wants counts as one of the baseline.
 func (v *view) currentRevision() string {
 	var running []string
 	for i := range v.in.StatefulPods {
-		running = appendUnique(running, v.in.StatefulPods[i].Status.PodRevision)
+		p := &v.in.StatefulPods[i]
+		have := p.Status.PodRevision
+		if v.facts.revisions.wantedForCanary(v.facts.layout.canary[p.Spec.Index]).equal[have] {
+			have = v.facts.revisions.baseline.update
+		}
+		running = appendUnique(running, have)
 	}
 	for _, b := range v.in.IdleBlocks {
 		running = append(running, b.running...)

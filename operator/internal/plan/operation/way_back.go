@@ -2,6 +2,7 @@ package operation
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,7 +23,7 @@ import (
 
 // WayBack is what must be possible after a pod has stopped. The zero value needs no check.
 type WayBack struct {
-	// Successor is the StatefulPod after its update. Its Pod must fit on Node, which has its disk.
+	// Successor is the StatefulPod after its update. The PVCs of its Pod must exist. If it has a local disk, it must fit on that Node.
 	Successor *v1alpha1.StatefulPod
 	Node      string
 	// Set is that of a swap whose replacement starts after the old pod. Its policy must not refuse that stage add for good.
@@ -60,10 +61,13 @@ func (snap *snapshot) wayBackOf(i *instance) WayBack {
 	isLastStage := i.status.stage == v1alpha1.StageRemove
 	switch {
 	case !snap.stopsHealthyPod(i):
-	case i.updatesOnOneNode() && !snap.leavesNode(i):
-		next := i.old.statefulPod.DeepCopy()
-		i.setRunningAtTarget(next)
-		return WayBack{Successor: next, Node: i.old.pod.Spec.NodeName}
+	case i.op.Spec.Type == v1alpha1.Deployment && !snap.leavesNode(i):
+		way := WayBack{Successor: i.old.statefulPod.DeepCopy()}
+		i.setRunningAtTarget(way.Successor)
+		if i.updatesOnOneNode() {
+			way.Node = i.old.pod.Spec.NodeName
+		}
+		return way
 	case i.op.Spec.Type == v1alpha1.SwapPods && isLastStage && draining.RemovesFirst(i.set) && i.replacement.statefulPod == nil:
 		return WayBack{Set: i.set}
 	}
@@ -96,14 +100,39 @@ func (snap *snapshot) closedWayObstacle(i *instance) v1alpha1.Reason {
 }
 
 // WhyUnplaceable returns why the successor of a pod cannot run on the node with its disk. The reason has no code if it can, or if the node is
-// unknown. pods are those that the scheduler compares it with, and may include the present Pod.
-func WhyUnplaceable(successor *corev1.Pod, node string, nodes []corev1.Node, pods []corev1.Pod) v1alpha1.Reason {
-	rule := nodefit.RuleAgainstReturn(successor, node, nodes, pods)
+// unknown. inNamespace are the pods of its namespace. onNode are those of the node, which only a successor that grows needs.
+func WhyUnplaceable(successor *corev1.Pod, node string, nodes []corev1.Node, inNamespace, onNode []corev1.Pod) v1alpha1.Reason {
+	ofOthers := slices.DeleteFunc(slices.Clone(onNode), func(p corev1.Pod) bool { return p.Namespace == successor.Namespace })
+	rule := nodefit.RuleAgainstReturn(successor, node, nodes, append(ofOthers, inNamespace...))
 	if rule == "" {
 		return v1alpha1.Reason{}
 	}
 	return v1alpha1.Reason{Code: waitreason.CodeUnschedulable, Ends: v1alpha1.EndsWithRepair, Message: fmt.Sprintf(
 		"%s stays, since its next Pod could not run on node %s, which has its disk: %s", successor.Name, node, rule)}
+}
+
+// NewPVCs returns the PVCs that the successor mounts, and the present Pod among pods does not.
+func NewPVCs(successor *corev1.Pod, pods []corev1.Pod) (names []string) {
+	present := nodefit.Present(successor, pods)
+	if present == nil {
+		return nil
+	}
+	for i := range successor.Spec.Volumes {
+		source := successor.Spec.Volumes[i].PersistentVolumeClaim
+		isSame := func(v corev1.Volume) bool {
+			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == source.ClaimName
+		}
+		if source != nil && !slices.ContainsFunc(present.Spec.Volumes, isSame) {
+			names = append(names, source.ClaimName)
+		}
+	}
+	return names
+}
+
+// MissingPVC is the reason of a pod whose successor no node would take, since one of its NewPVCs does not exist.
+func MissingPVC(pod, pvc string) v1alpha1.Reason {
+	return v1alpha1.Reason{Code: waitreason.CodeUnschedulable, Ends: v1alpha1.EndsWithRepair, Message: fmt.Sprintf(
+		"%s stays, since its next Pod needs PVC %s, which does not exist; create it, or correct the template", pod, pvc)}
 }
 
 // RefusedReplacement turns the reason against the stage add into the reason of the old pod.

@@ -316,6 +316,15 @@ func leftoversByIndex(pvcs []corev1.PersistentVolumeClaim) map[int32]leftBehind 
 	return all
 }
 
+// IncarnationsWithData returns, for each index, the replacement number of those PVCs of a set that have the index's data.
+func IncarnationsWithData(pvcs []corev1.PersistentVolumeClaim) map[int32]int32 {
+	all := map[int32]int32{}
+	for index, leftover := range leftoversByIndex(pvcs) {
+		all[index] = leftover.data
+	}
+	return all
+}
+
 // NeedsPVCs reports whether the block may reserve an index that has no StatefulPod. Its data may then be in existing PVCs.
 func NeedsPVCs(in Input) bool {
 	l := newLedger(in)

@@ -7,34 +7,50 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/diagnose/dryrun"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
 
 // The operator stops a healthy pod of a LiStatefulSet only if its way back is open. Previews make the same two checks.
 
-// blockUnplaceable gives an obstacle to each update whose next Pod would not fit the node with its disk.
+// blockUnplaceable gives an obstacle to each update whose next Pod lacks a PVC, or would not fit the node with its disk.
 func (r *Reporter) blockUnplaceable(ctx context.Context, namespace string, steps []dryrun.Step) error {
 	if !slices.ContainsFunc(steps, func(s dryrun.Step) bool { return s.NextPod != nil }) {
 		return nil
 	}
 	nodes := &corev1.NodeList{}
 	pods := &corev1.PodList{}
-	if err := errors.Join(r.List(ctx, "nodes", nodes), r.List(ctx, "pods", pods, client.InNamespace(namespace))); err != nil {
-		return err
+	err := r.List(ctx, "pods", pods, client.InNamespace(namespace))
+	if slices.ContainsFunc(steps, func(s dryrun.Step) bool { return s.NextPod != nil && s.Node != "" }) {
+		err = errors.Join(err, r.List(ctx, "nodes", nodes))
 	}
 	for i := range steps {
-		if s := &steps[i]; s.NextPod != nil && s.Obstacle.Code == "" {
-			s.Obstacle = operation.WhyUnplaceable(s.NextPod, s.Node, nodes.Items, pods.Items)
+		if s := &steps[i]; err == nil && s.NextPod != nil && s.Obstacle.Code == "" {
+			s.Obstacle, err = r.whyUnplaceable(ctx, s, nodes.Items, pods.Items)
 		}
 	}
-	return nil
+	return err
+}
+
+func (r *Reporter) whyUnplaceable(ctx context.Context, s *dryrun.Step, nodes []corev1.Node, pods []corev1.Pod) (why v1alpha1.Reason, err error) {
+	for _, pvc := range operation.NewPVCs(s.NextPod, pods) {
+		if apierrors.IsNotFound(r.Client.Get(ctx, client.ObjectKey{Namespace: s.NextPod.Namespace, Name: pvc}, &corev1.PersistentVolumeClaim{})) {
+			return operation.MissingPVC(s.Pod, pvc), nil
+		}
+	}
+	onNode := &corev1.PodList{}
+	if s.Node != "" && nodefit.Grows(s.NextPod, pods) {
+		err = r.List(ctx, "pods of other namespaces", onNode, client.MatchingFields{"spec.nodeName": s.Node})
+	}
+	return operation.WhyUnplaceable(s.NextPod, s.Node, nodes, pods, onNode.Items), err
 }
 
 // previewReplacement previews the swap of a pod that leaves before its replacement starts. If the node is known to be removed permanently,

@@ -76,6 +76,16 @@ func TestPreviewOfTheWayBack(t *testing.T) {
 	t.Run("an agent removes the member first", func(t *testing.T) {
 		require.Equal(t, Done, drain(t, `"verdict": "defer", "needs": ["member.remove"]`, retired).Outcome)
 	})
+	t.Run("an update that names a missing PVC", func(t *testing.T) {
+		r := onLocalDisk(t, collecting{}, nil)
+		set, err := r.Set(t.Context(), "shop", "db")
+		require.NoError(t, err)
+		edited := set.DeepCopy()
+		edited.Spec.Template.Raw = []byte(`{"spec": {"volumes": [{"name": "x", "persistentVolumeClaim": {"claimName": "nope"}}], "containers": [{"name": "main"}]}}`)
+		preview, err := r.PreviewEdits(t.Context(), []Edit{{Set: set, Edited: edited}})
+		require.NoError(t, err)
+		require.Contains(t, preview.Applications[0].Steps[0].Reasons[0].Message, "PVC nope, which does not exist")
+	})
 	for pool, fits := range map[string]bool{"old": true, "new": false} {
 		t.Run("an update for the pool "+pool, func(t *testing.T) {
 			r := onLocalDisk(t, collecting{}, nil)
