@@ -293,7 +293,7 @@ func TestWayBack(t *testing.T) {
 		sized := w.machine(node).DeepCopy()
 		sized.Status.Allocatable = cpus("64")
 		w.nodes.must(w.user.Status().Update(w.ctx, sized))
-		neighbor := &corev1.Pod{Namespace: "other", Name: "batch"}
+		neighbor := &corev1.Pod{Namespace: "other", Name: "batch", Annotations: map[string]string{annotationServers: "0"}}
 		neighbor.Spec = corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "main", Image: "batch"}}}
 		neighbor.Spec.Containers[0].Resources.Requests = cpus("40")
 		w.nodes.must(w.user.Create(w.ctx, neighbor))

@@ -3,6 +3,7 @@
 package install_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -66,6 +68,8 @@ func TestTakeOverAndGiveBack(t *testing.T) {
 		"a set that never was a StatefulSet":  (*mover).givesBackASetWithServices,
 		"a canary and a traffic drain":        (*mover).givesBackACanary,
 		"a gap and a hostname":                (*mover).givesBackAGap,
+		"a swapped pod that was scaled in":    (*mover).givesBackAfterAScaleIn,
+		"a patched canary is undone":          (*mover).undoesCanaries,
 		"what others do meanwhile":            (*mover).isDisturbed,
 		"a pod that is not ready":             (*mover).takesOverAnUnreadyPod,
 	})
@@ -251,6 +255,49 @@ func (m *mover) givesBackAGap() {
 	}
 	require.EqualValues(m, 3, m.statefulSet().Status.UpdatedReplicas)
 	require.Equal(m, before, m.run(pvcs))
+}
+
+// Index 1 has the PVCs from before and after a swap.
+func (m *mover) givesBackAfterAScaleIn() {
+	swapped := m.ns + "-swapped"
+	m.create(&corev1.PersistentVolume{}, fmt.Sprintf(`{metadata: {name: %s}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi},
+  hostPath: {path: /nowhere}, storageClassName: moved, claimRef: {namespace: %s, name: data-db-1-i1}}}`, swapped, m.ns))
+	for incarnation, name := range []string{"data-db-1", "data-db-1-i1"} {
+		m.create(&corev1.PersistentVolumeClaim{}, fmt.Sprintf(`{metadata: {name: %s,
+  labels: {assent.dev/set: db, assent.dev/index: "1", assent.dev/incarnation: "%d"}}, %s}`, name, incarnation, movedClaim))
+	}
+	m.create(&v1alpha1.LiStatefulSet{}, movedSet)
+	m.stable()
+	require.NotEmpty(m, m.pod("db-1-i1").UID)
+	m.run(`kubectl patch lss db --type merge -p '{"spec":{"replicas":1}}'`)
+	wait.For(m, "one pod is left", func() bool { s := m.set().Status; return s.Replicas == 1 && s.Summary.State == "Stable" })
+	m.refused("give-back db", "patch persistentvolumes")
+	m.create(&rbacv1.ClusterRole{}, `{metadata: {name: `+swapped+`}, rules: [{apiGroups: [""], resources: [persistentvolumes], verbs: [get, patch]}]}`)
+	m.create(&rbacv1.ClusterRoleBinding{}, fmt.Sprintf(`{metadata: {name: %s}, roleRef: {kind: ClusterRole, name: %[1]s}, subjects: [{kind: User, name: mover}]}`, swapped))
+	wait.For(m, "the right to move a PV", func() bool { _, _, err := m.try("kubectl-assent give-back db --dry-run"); return err == nil })
+	m.run("kubectl-assent give-back db")
+	m.run(`kubectl patch statefulset db -p '{"spec":{"replicas":2}}'`)
+	wait.For(m, "both pods are ready", func() bool { return m.statefulSet().Status.ReadyReplicas == 2 })
+	require.Equal(m, swapped, m.run("kubectl get pvc data-db-1 -o jsonpath='{.spec.volumeName}'"))
+	require.Equal(m, "Bound Bound Bound", m.run("kubectl get pvc -o jsonpath='{.items[*].status.phase}'"))
+}
+
+func (m *mover) undoesCanaries() {
+	m.create(&rbacv1.RoleBinding{}, `{metadata: {name: editor}, roleRef: {kind: ClusterRole, name: edit}, subjects: [{kind: User, name: mover}]}`)
+	m.create(&v1alpha1.LiStatefulSet{}, movedSet+`  canaries: [{name: next, indices: [1], patch: 'spec: {containers: [{name: main, image: "db:2"}]}'}]
+`)
+	undo := func(patch string) {
+		m.stable()
+		m.run(`kubectl patch lss db --type merge -p '{"spec":` + patch + `}'`)
+		wait.For(m, "a pod is stuck", func() bool { c := m.set().Status.Cause; return c != nil && c.Code == "pod.unschedulable" })
+		m.Log(m.run("kubectl-assent undo db"))
+		m.stable()
+	}
+	undo(`{"template":{"spec":{"nodeSelector":{"pool":"none"}}}}`)
+	require.Equal(m, "db:2", m.pod("db-1").Spec.Containers[0].Image)
+	m.run(`kubectl patch lss db --type merge -p '{"spec":{"canaries":null}}'`)
+	undo(`{"canaries":[{"name":"bad","indices":[1],"patch":"spec: {nodeSelector: {pool: none}}"}]}`)
+	require.Empty(m, m.set().Spec.Canaries)
 }
 
 func (m *mover) isDisturbed() {

@@ -100,7 +100,7 @@ func (c *Controller) updateNodeAnswer(ctx context.Context, name string) (time.Du
 	next, err := c.planAnswer(ctx, c.deps.Cached, kube.AboutNode(name), n)
 	if err == nil && next.changed && (next.State == nodestate.Clear || len(next.reliesOn) > 0) {
 		// On Clear somebody may switch the node off, and on Denied maintain leaves it out. So live reads confirm both.
-		next, err = c.planAnswer(ctx, c.deps.Live, c.livePodsOn(name), n)
+		next, err = c.planAnswer(ctx, c.deps.Live, livePodsOn(name), n)
 	}
 	if err != nil {
 		return 0, err

@@ -48,9 +48,7 @@ type Options struct {
 type Controller struct {
 	deps kube.Deps
 	Options
-	// selectsByField is true under a manager. A simulated API server has no field selectors.
-	selectsByField bool
-	reliances      reliances
+	reliances reliances
 }
 
 // New creates the controller. Every field of deps is needed but Session and Approvals.
@@ -160,7 +158,6 @@ func (c *Controller) gatherFor(_ client.Object, r reconcile.Request) time.Durati
 
 // SetupWithManager starts the watches.
 func (c *Controller) SetupWithManager(mgr ctrl.Manager) error {
-	c.selectsByField = true
 	if err := c.watchAutoscaledNodes(mgr); err != nil {
 		return err
 	}

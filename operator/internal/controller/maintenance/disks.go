@@ -82,7 +82,7 @@ func (c *Controller) readPVCs(ctx context.Context) (map[string][]corev1.Persiste
 // readResidents returns the node's pods that lack Assent's labels, by namespace. It reads live, since no cache has them.
 func (c *Controller) readResidents(ctx context.Context, node string) (map[string][]corev1.Pod, error) {
 	list := &corev1.PodList{}
-	if err := kube.ListIn(ctx, c.deps.Live, c.Namespaces, list, c.livePodsOn(node)); err != nil {
+	if err := kube.ListIn(ctx, c.deps.Live, c.Namespaces, list, livePodsOn(node)); err != nil {
 		return nil, fmt.Errorf("listing the pods on node %s: %w", node, err)
 	}
 	byNamespace := map[string][]corev1.Pod{}

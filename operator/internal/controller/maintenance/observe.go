@@ -210,9 +210,6 @@ func (c *Controller) statefulPodsOn(ctx context.Context, node string) ([]v1alpha
 }
 
 // livePodsOn returns the option that selects the Pods of one node in the API server. Callers must filter the result too.
-func (c *Controller) livePodsOn(node string) client.ListOption {
-	if !c.selectsByField {
-		return &client.ListOptions{}
-	}
+func livePodsOn(node string) client.ListOption {
 	return client.MatchingFields{"spec.nodeName": node}
 }
