@@ -148,7 +148,7 @@ func (p *Prover) othersTakeWrites(s subject) bool {
 	if s.needsLeader {
 		return p.findLeaders().count > 0
 	}
-	return len(p.ringOfLog(false).after(s.name, s.pod, anyPlace)) > 0
+	return len(p.groupOfLog(s, false, anyPlace)) > 0
 }
 
 // prove returns the statement about a healthy member whose data is the application's.
@@ -169,7 +169,7 @@ func (p *Prover) prove(s subject) *decision.Copies {
 			return unproven(problem)
 		}
 		if !slices.ContainsFunc(groups, p.allHaveLog) {
-			group := p.ringOfLog(onDisk).after(s.name, s.pod, hasData)
+			group := p.groupOfLog(s, onDisk, hasData)
 			if len(group) == 0 {
 				return unproven("no other member is known to have caught up with " + s.name + ", and to keep the data on a PVC")
 			}

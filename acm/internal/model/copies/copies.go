@@ -18,9 +18,12 @@ type Prover struct {
 	manifest    contract.Manifest
 	snapshot    *facts.Snapshot
 
-	// leaders and rings are computed when they are first needed.
+	// leaders, all and rings are computed when they are first needed.
 	leaders *leaders
+	all     ring
 	rings   map[ringKey]ring
+	// statesAll is true once OfAll has been called.
+	statesAll bool
 }
 
 // NewProver returns a Prover. It does no work yet.
@@ -31,18 +34,20 @@ func NewProver(a decision.ApplicationRef, p contract.Policy, s *facts.Snapshot) 
 // ReuseIndexes takes over the indexes of an earlier Prover, which may be nil, if the facts behind them are the same.
 // Otherwise each approval would sort all pods.
 func (p *Prover) ReuseIndexes(last *Prover) {
-	if last == nil || last.manifest.ReadsProgress != p.manifest.ReadsProgress {
+	if last == nil {
 		return
 	}
-	was, now := last.snapshot, p.snapshot
-	if was.Pods() == now.Pods() && was.Members() == now.Members() && was.Shards() == now.Shards() {
+	if last.snapshot.Members() == p.snapshot.Members() {
 		p.leaders = last.leaders
-		p.rings = last.rings
+	}
+	if last.all != nil && p.snapshot.HasSamePodsAs(last.snapshot) {
+		p.all = last.all
 	}
 }
 
 // OfAll returns the statements for the operator's poll, by pod. It leaves out the pods whose last record is to stay.
 func (p *Prover) OfAll() map[string]*decision.Copies {
+	p.statesAll = true
 	all := map[string]*decision.Copies{}
 	for name := range p.snapshot.Pods().All() {
 		if c := p.statementAbout(name, false); c != nil {
@@ -119,7 +124,7 @@ func (p *Prover) byDeclaration(name string, pod *facts.Pod) *decision.Copies {
 		return nil
 	}
 	// A swap's replacement has the same index. It is Ready while it is still empty.
-	group := p.ringOfSet(pod.Set).after(name, pod, func(other place) bool { return other.index != pod.Index })
+	group := p.groupOfSet(name, pod, func(other place) bool { return other.index != pod.Index })
 	if len(group) == 0 {
 		return &decision.Copies{Problem: "no other pod of " + pod.Set + " is available and has a PVC"}
 	}

@@ -102,18 +102,23 @@ func (f *fixture) summary(t *testing.T) (lines []string) {
 
 func TestReuseIndexes(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(pair *fixture) facts.Changes
-		proven bool
+		change           func(pair *fixture) facts.Changes
+		proven, isReused bool
 	}{
-		"no change": {func(*fixture) facts.Changes { return facts.Changes{} }, true},
+		"no change": {func(*fixture) facts.Changes { return facts.Changes{} }, true, true},
+		"the copy's pod is replaced by another": {func(*fixture) facts.Changes {
+			next := replicated("db-0", "db-2")
+			next.pods["db-1"] = nil
+			return facts.Changes{Pods: next.pods, Reports: []facts.Report{{Collector: "db", OK: true, Facts: &facts.Facts{Replace: true, Members: next.members}}}}
+		}, true, false},
 		"the copy's pod stops": {func(pair *fixture) facts.Changes {
 			pair.stop("db-1")
 			return facts.Changes{Pods: pair.pods}
-		}, false},
+		}, false, true},
 		"the copy falls behind": {func(pair *fixture) facts.Changes {
 			pair.members["db-1"].CaughtUp = new(false)
 			return facts.Changes{Reports: []facts.Report{{Collector: "db", OK: true, Facts: &facts.Facts{Replace: true, Members: pair.members}}}}
-		}, false},
+		}, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := replicated("db-0", "db-1")
@@ -124,7 +129,7 @@ func TestReuseIndexes(t *testing.T) {
 
 			next := NewProver(decision.ApplicationRef{}, f, store.Apply(c.change(replicated("db-0", "db-1"))))
 			next.ReuseIndexes(first)
-			require.Equal(t, c.proven, len(next.rings) > 0)
+			require.Equal(t, c.isReused, next.all != nil)
 			require.Equal(t, c.proven, next.Of("db-0").Proven)
 		})
 	}

@@ -41,56 +41,73 @@ type ringKey struct {
 	onDisk bool
 }
 
-// ringOfSet returns the available pods of a set that have a lasting volume. Its first call builds the rings of all sets.
-func (p *Prover) ringOfSet(set string) ring {
-	if len(p.rings) > 0 {
-		return p.rings[ringKey{set: set}]
-	}
-	p.rings[ringKey{set: set}] = nil
-	for name, pod := range p.snapshot.Pods().All() {
-		if pod.Available && !pod.Terminating && hasDisk(pod, p.snapshot.Members().Get(name)) {
-			key := ringKey{set: pod.Set}
-			p.rings[key] = append(p.rings[key], place{pod.Set, pod.Index, name})
+// allPods returns the ring of all pods.
+func (p *Prover) allPods() ring {
+	if p.all == nil {
+		for name, pod := range p.snapshot.Pods().All() {
+			p.all = append(p.all, place{pod.Set, pod.Index, name})
 		}
+		slices.SortFunc(p.all, comparePlaces)
 	}
-	for _, r := range p.rings {
-		slices.SortFunc(r, comparePlaces)
+	return p.all
+}
+
+// groupAmong is ring.after for the pods that belong to a ring. One statement visits only the next few pods. All statements would then
+// visit all pods each if few belong, so OfAll selects those once.
+func (p *Prover) groupAmong(key ringKey, belongs func(place) bool, name string, pod *facts.Pod, fits func(place) bool) []string {
+	if !p.statesAll {
+		return p.allPods().after(name, pod, func(other place) bool { return belongs(other) && fits(other) })
 	}
-	return p.rings[ringKey{set: set}]
+	if _, known := p.rings[key]; !known {
+		p.rings[key] = slices.DeleteFunc(slices.Clone(p.allPods()), func(other place) bool { return !belongs(other) })
+	}
+	return p.rings[key].after(name, pod, fits)
+}
+
+// groupOfSet returns a group of the available pods of the pod's set that have a lasting volume.
+func (p *Prover) groupOfSet(name string, pod *facts.Pod, fits func(place) bool) []string {
+	belongs := func(other place) bool {
+		if other.set != pod.Set {
+			return false
+		}
+		candidate := p.snapshot.Pods().Get(other.name)
+		return candidate.Available && !candidate.Terminating && hasDisk(candidate, p.snapshot.Members().Get(other.name))
+	}
+	return p.groupAmong(ringKey{set: pod.Set}, belongs, name, pod, fits)
+}
+
+// groupOfLog returns a group of the members that lead, or have caught up with the leader or their peers.
+func (p *Prover) groupOfLog(s subject, onDisk bool, fits func(place) bool) []string {
+	belongs := func(other place) bool {
+		m := p.snapshot.Members().Get(other.name)
+		return p.keepsDataOn(other.name, onDisk) && replicatesLog(m) && (isTrue(m.CaughtUp) || m.Role == facts.RoleLeader)
+	}
+	return p.groupAmong(ringKey{onDisk: onDisk}, belongs, s.name, s.pod, fits)
 }
 
 // ringOfClass returns the members that keep a copy of the class in sync.
 func (p *Prover) ringOfClass(class *facts.Class, onDisk bool) ring {
-	return p.ringOf(ringKey{class: class, onDisk: onDisk}, func() []string { return slices.Compact(slices.Clone(class.InSync)) })
-}
-
-// ringOfLog returns the members that lead, or have caught up with the leader or their peers.
-func (p *Prover) ringOfLog(onDisk bool) ring {
-	return p.ringOf(ringKey{onDisk: onDisk}, func() (names []string) {
-		for name, m := range p.snapshot.Members().All() {
-			if replicatesLog(m) && (isTrue(m.CaughtUp) || m.Role == facts.RoleLeader) {
-				names = append(names, name)
-			}
-		}
-		return names
-	})
-}
-
-func (p *Prover) ringOf(key ringKey, candidates func() []string) ring {
+	key := ringKey{class: class, onDisk: onDisk}
 	r, known := p.rings[key]
 	if known {
 		return r
 	}
-	for _, name := range candidates() {
-		pod := p.snapshot.Pods().Get(name)
-		m := p.snapshot.Members().Get(name)
-		if p.keepsData(pod, m) && (!key.onDisk || hasDisk(pod, m)) {
+	for _, name := range slices.Compact(slices.Clone(class.InSync)) {
+		if p.keepsDataOn(name, onDisk) {
+			pod := p.snapshot.Pods().Get(name)
 			r = append(r, place{pod.Set, pod.Index, name})
 		}
 	}
 	slices.SortFunc(r, comparePlaces)
 	p.rings[key] = r
 	return r
+}
+
+// keepsDataOn is keepsData, and with onDisk also hasDisk.
+func (p *Prover) keepsDataOn(name string, onDisk bool) bool {
+	pod := p.snapshot.Pods().Get(name)
+	m := p.snapshot.Members().Get(name)
+	return p.keepsData(pod, m) && (!onDisk || hasDisk(pod, m))
 }
 
 // keepsData reports whether a proof may name the member. Either argument may be nil.

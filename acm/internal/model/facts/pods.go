@@ -295,3 +295,14 @@ func (w *podWriter) newMissingEntry(key string, at setIndex) (string, *Pod) {
 	}
 	return last.name, row
 }
+
+// HasSamePodsAs reports whether both snapshots have pods of the same names, sets and indices, in whatever state.
+func (s *Snapshot) HasSamePodsAs(other *Snapshot) bool {
+	for _, rows := range changedRows(other.pods, s.pods) {
+		was, now := rows[0], rows[1]
+		if was == nil || now == nil || was.Set != now.Set || was.Index != now.Index {
+			return false
+		}
+	}
+	return true
+}
