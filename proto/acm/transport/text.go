@@ -2,11 +2,10 @@ package transport
 
 import (
 	"context"
+	"reflect"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -18,35 +17,39 @@ func cleanTexts(ctx context.Context, method string, in, out any, conn *grpc.Clie
 	if s, isStatus := status.FromError(err); isStatus && s.Message() != acmv1.PlainText(s.Message()) {
 		return status.Error(s.Code(), acmv1.PlainText(s.Message()))
 	}
-	if response, isMessage := out.(proto.Message); isMessage && err == nil {
-		cleanMessage(response.ProtoReflect())
+	if err == nil {
+		cleanValue(reflect.ValueOf(out))
 	}
 	return err
 }
 
-// cleanMessage leaves maps and the denial's token as they are. Those are data: parameters, facts, and what goes back to the ACM.
-func cleanMessage(m protoreflect.Message) {
-	m.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		isText := field.Kind() == protoreflect.StringKind && field.Name() != "denial_token"
-		switch {
-		case field.IsMap():
-		case field.IsList():
-			for i := range value.List().Len() {
-				if isText {
-					value.List().Set(i, cleanValue(value.List().Get(i)))
-				} else if field.Message() != nil {
-					cleanMessage(value.List().Get(i).Message())
-				}
-			}
-		case isText:
-			m.Set(field, cleanValue(value))
-		case field.Message() != nil:
-			cleanMessage(value.Message())
+// cleanValue leaves maps and the denial's token as they are. Those are data: parameters, facts, and what goes back to the ACM.
+// It walks the Go structs, since protoreflect would double the time of a call with many decisions.
+func cleanValue(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString(acmv1.PlainText(v.String()))
+	case reflect.Pointer, reflect.Interface:
+		cleanValue(v.Elem())
+	case reflect.Slice:
+		if v.Len() == 0 || v.Index(0).Kind() == reflect.Uint8 {
+			return
 		}
-		return true
-	})
+		for i := range v.Len() {
+			cleanValue(v.Index(i))
+		}
+	case reflect.Struct:
+		cleanFields(v)
+	}
 }
 
-func cleanValue(text protoreflect.Value) protoreflect.Value {
-	return protoreflect.ValueOfString(acmv1.PlainText(text.String()))
+func cleanFields(message reflect.Value) {
+	if d, isDecision := reflect.TypeAssert[*acmv1.Decision](message.Addr()); isDecision {
+		defer func(token string) { d.DenialToken = token }(d.GetDenialToken())
+	}
+	for i := range message.NumField() {
+		if field := message.Field(i); field.CanSet() {
+			cleanValue(field)
+		}
+	}
 }
