@@ -11,8 +11,8 @@ var imageVolumes = map[string]string{
 	"mongo": "/data/db", "mysql": "/var/lib/mysql", "postgres": "/var/lib/postgresql/data", "rabbitmq": "/var/lib/rabbitmq",
 }
 
-// postgresBefore18 matches the tags whose VOLUME is that of the table. Later ones have /var/lib/postgresql.
-var postgresBefore18 = regexp.MustCompile(`^(9|1[0-7])\b`)
+// postgresSince18 matches the tags whose VOLUME is /var/lib/postgresql. An image that names no version may have that of the table.
+var postgresSince18 = regexp.MustCompile(`^(1[89]|[2-9]\d)`)
 
 // addImageVolume notes a VOLUME of the image that hides a folder of a lasting volume. containerd mounts an empty folder at each VOLUME
 // that is not itself a mount of the pod (its CRI plugin, volumeMounts).
@@ -21,7 +21,7 @@ func (s *Storage) addImageVolume(image string) {
 	name = "/" + name + ":"
 	for repository, dir := range imageVolumes {
 		_, tag, found := strings.Cut(name, "/"+repository+":")
-		if !found || (repository == "postgres" && !postgresBefore18.MatchString(tag)) {
+		if !found || (repository == "postgres" && postgresSince18.MatchString(tag)) {
 			continue
 		}
 		if s.Mounts[dir] == "" && s.KindAt(dir) == Lasting {

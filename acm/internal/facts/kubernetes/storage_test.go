@@ -90,6 +90,7 @@ func TestWhereTheSpecHasTheData(t *testing.T) {
 		"an emptyDir over the log's folder": {withMounts("redis", "/data", "/data/appendonlydir"), where{lost: "/data/appendonlydir", local: "emptyDir"}},
 		"an emptyDir over another folder":   {withMounts("postgres:17", "/var/lib/postgresql/data", "/var/lib/postgresql/data/pg_stat_tmp"), where{}},
 		"a PVC above the image's VOLUME":    {withMounts("docker.io/library/postgres:15-alpine", "/var/lib/postgresql", "/tmp"), where{lost: "/var/lib/postgresql/data", guessed: true}},
+		"an image without a version":        {withMounts("postgres@sha256:abc", "/var/lib/postgresql", "/tmp"), where{lost: "/var/lib/postgresql/data", guessed: true}},
 		"the same for MongoDB":              {withMounts("mongo:8", "/data", "/tmp"), where{lost: "/data/db", guessed: true}},
 		"a version with another VOLUME":     {withMounts("postgres:18", "/var/lib/postgresql", "/tmp"), where{}},
 		"an image without that VOLUME":      {withMounts("mongodb/mongodb-community-server:8", "/data", "/tmp"), where{}},

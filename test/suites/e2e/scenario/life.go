@@ -68,7 +68,8 @@ func (r *Run) Live(ctx context.Context, l Life) error {
 		down = "all"
 	}
 	r.parts = append(r.parts, part{result, l.Name, down, time.Since(begun), report.Acknowledged - written, r.Moves(), r.outage})
-	if r.app.AnyLeads || r.app.Elects && len(result.StoppedLeading) <= 1+r.extraElections {
+	electionsExpected := r.app.Elects && len(result.StoppedLeading) <= 1+r.extraElections
+	if r.app.AnyLeads || electionsExpected {
 		result.StoppedLeading = nil
 	}
 	r.extraElections = 0

@@ -93,16 +93,14 @@ func (p Position) Name() string {
 	if len(p) == 0 {
 		return NoData
 	}
-	var count uint64
 	var text []byte
 	for _, source := range slices.Sorted(maps.Keys(p)) {
 		for _, s := range p[source] {
-			count += s.last - s.first + 1
 			text = fmt.Appendf(text, "%s:%d-%d,", source, s.first, s.last)
 		}
 	}
 	digest := sha256.Sum256(text)
-	return fmt.Sprintf("%d-%x", count, digest[:4])
+	return fmt.Sprintf("%d-%x", p.Count(), digest[:4])
 }
 
 // Count returns the number of transactions in the set.

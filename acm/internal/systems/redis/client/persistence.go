@@ -132,11 +132,14 @@ func EmptiedByRestart(ctx context.Context, c *Client, p *facts.Pod) (isEmptied b
 		return false, "", err
 	}
 	dir, _ = p.Storage.LostDir([]string{settings["dir"]})
-	if dir != "" || err != nil || !p.Storage.IgnoresLog {
+	if dir != "" || !p.Storage.IgnoresLog {
 		return dir != "", dir, nil
 	}
 	// Such a server loads only a snapshot (server.c, loadDataFromDisk), and writes none at its stop without save points.
 	settings, err = c.ConfigGet(ctx, "save").Result()
+	if IsServerError(err) {
+		return true, "", nil // Nothing shows that there are save points.
+	}
 	return err == nil && settings["save"] == "", "", err
 }
 
