@@ -4,12 +4,14 @@ package chain
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/test/harness/wait"
@@ -43,6 +45,7 @@ func TestUsersPDB(t *testing.T) {
 				w.eventually(want, func() bool { return status() == want })
 				w.rest()
 			}
+			w.awaitKnownOwners("chart")
 			withoutOperator("3 of 0, 0 may go")
 			withOperator("3 of 3, 1 may go")
 
@@ -58,4 +61,22 @@ func TestUsersPDB(t *testing.T) {
 			withOperator("4 of 4, 1 may go")
 		})
 	}
+}
+
+// awaitKnownOwners waits until the disruption controller can read the scale of a StatefulPod. It discovers a new CRD within 30 s, and
+// retries a failed PDB only when that changes: see failSafe in Kubernetes' pkg/controller/disruption.
+func (w *world) awaitKnownOwners(pdb string) {
+	tries := 0
+	wait.NoError(w, "a PDB that the disruption controller has counted", func() error {
+		b := &policyv1.PodDisruptionBudget{}
+		require.True(w, w.get(pdb, b))
+		if b.Status.CurrentHealthy > 0 {
+			return nil
+		}
+		tries++
+		before := client.MergeFrom(b.DeepCopy())
+		metav1.SetMetaDataAnnotation(&b.ObjectMeta, "tries", strconv.Itoa(tries))
+		require.NoError(w, w.Patch(w.Context(), b, before))
+		return fmt.Errorf("its status is %+v", b.Status)
+	})
 }
