@@ -16,7 +16,7 @@ holds(name) if {
 # The reasons of the undecided rules of the package data.apps[name]. For those rules too, a pod that leaves for good always goes down.
 reasons(name) := found if {
 	input.operation.leaves == true
-	found := data.acm_doubts[name].reasons with input.target.goes_down as true
+	found := data.acm_doubts[name].reasons with input.target.goes_down as true with input.target.down as false
 } else := found if {
 	data.acm_doubts[name].written
 	has_stakes

@@ -73,12 +73,12 @@ goes_on(v) if {
 	r.need
 }
 
-# For a team's rules, a pod that leaves for good always goes down. Most begin with goes_down, so that a pod which is down can be
-# repaired. Without this, such a pod would be removed past them, with its PVCs.
+# For a team's rules, a pod that leaves for good always goes down. Most begin with goes_down or `not down`, so that a pod which is
+# down can be repaired. Without this, such a pod would be removed past them, with its PVCs.
 teams_reasons_if_up(name) := reasons if {
 	input.operation.leaves == true
 	input.target.goes_down == false
-	reasons := teams_reasons(name) with input.target.goes_down as true
+	reasons := teams_reasons(name) with input.target.goes_down as true with input.target.down as false
 } else := {"deny": set(), "defer": set()}
 
 teams_reasons(name) := {"deny": members(data.apps[name].deny) - of_bundle, "defer": members(data.apps[name].defer) - of_bundle} if {

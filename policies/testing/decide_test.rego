@@ -46,7 +46,7 @@ failure_of(name) := {"verdict": "defer", "codes": {"policy.error"}, "reasons": r
 
 failed_calls(name) := calls if {
 	input.operation.leaves == true
-	calls := data.acm_failures[name].calls with input.target.goes_down as true
+	calls := data.acm_failures[name].calls with input.target.goes_down as true with input.target.down as false
 } else := data.acm_failures[name].calls
 
 # The library's verdict with the hard cap, and with the reasons that the ACM words itself.

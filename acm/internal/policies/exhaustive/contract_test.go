@@ -30,6 +30,7 @@ holds(namespace) if {
 needing(action) := {"code": "team.first", "message": "first", "need": {"action": action, "subject": input.operation.pod, "by_acm": true}}
 
 defer contains {"code": "team.backup", "message": "a backup runs"} if holds("backup")
+defer contains {"code": "team.is_up", "message": "a backup runs"} if { input.application.namespace == "is-up"; not input.target.down }
 defer contains {"code": "leader.election", "message": "a shipped code"} if holds("shipped-code")
 defer contains {"code": "malformed", "message": "no dot"} if holds("malformed")
 deny contains needing("member.remove") if holds("denial")
@@ -272,7 +273,7 @@ func TestAPodThatLeavesGoesDownForATeamsRule(t *testing.T) {
 	s := state{members: []member{{healthy, true, onPVC}, {healthy, true, onPVC}, {gone, false, onPVC}}}
 	require.Equal(t, decision.Approve, judgeWith(t, loaded, s, step{scaleIn, 2}, "free", byACM).Verdict)
 	require.Equal(t, decision.Approve, judgeWith(t, loaded, s, step{update, 2}, "backup", byACM).Verdict, "a repair goes on")
-	for namespace, want := range map[string]decision.Verdict{"backup": decision.Defer, "shipped-code": decision.Defer, "denial": decision.Deny} {
+	for namespace, want := range map[string]decision.Verdict{"backup": decision.Defer, "is-up": decision.Defer, "shipped-code": decision.Defer, "denial": decision.Deny} {
 		require.Equal(t, want, judgeWith(t, loaded, s, step{scaleIn, 2}, namespace, byACM).Verdict, namespace)
 	}
 }
