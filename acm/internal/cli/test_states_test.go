@@ -99,6 +99,10 @@ func TestSetting(t *testing.T) {
 		server := "prometheus: {max_age_seconds: 60, settings: {url: 'http://p:9090', raw: {depth: '" + query + "'}}}"
 		return reads(server, "data.facts.raw.prometheus.depth"+condition, `{"prometheus": {"depth": `+raw+`}}`)
 	}
+	ordered := func(condition, value string) string {
+		given := `{"raw": {"objects": {"flags": {"db": {"data": {"v": "` + value + `"}}}}}}`
+		return flags + holdIf + "data.facts.raw.objects.flags.db.data.v " + condition + "\n" + fmt.Sprintf(waits, given)
+	}
 	const guessed = "the mapping pod.raw.paused gives false if "
 	for name, c := range map[string]struct{ spec, warning string }{
 		"a misspelled key with a default": {pause(".pasued // false", "paused: false"), `reads the key "pasued", which no recorded answer has; did you mean "paused"?`},
@@ -131,6 +135,10 @@ func TestSetting(t *testing.T) {
 
 		"a ConfigMap with a boolean": {frozen("true"), "spec.tests:1: test_waits proves nothing, since no collector gives its facts: data.facts.raw.objects.flags.db"},
 		"a ConfigMap with a text":    {frozen(`"true"`), ""},
+		"quantities as texts":        {ordered(`> "10Gi"`, "9Gi"), `"9Gi" and "10Gi" are texts, which Rego orders by their characters`},
+		"images as texts":            {ordered(`>= "db:1.2"`, "db:1.3"), "are texts"},
+		"quantities as numbers":      {ordered(`== "9Gi"`, "9Gi"), ""},
+		"dates as texts":             {ordered(`> "2026-01-01"`, "2027-01-01"), ""},
 		"a version as a revision": {
 			"  rego: |\n" + holdIf + `input.operation.revision_to == "v2.0.0"` + "\n" + fmt.Sprintf(waits, `{"operation": {"revision_to": "v2.0.0"}}`),
 			`and never "v2.0.0"`,

@@ -35,6 +35,11 @@ func (b *Bundle) Lookups() (all []Lookup) {
 	return append(all, compared...)
 }
 
+// EachTeamExpression calls each for all expressions of the team's deny and defer, and of their helpers.
+func (b *Bundle) EachTeamExpression(each func(*ast.Expr, *regoast.Tracer)) {
+	b.visitTeam(func(e *ast.Expr, at place) { each(e, at.Tracer) })
+}
+
 // ComparedIn returns the constants that an expression compares a fact with, by ==, != or in. It leaves out the rule's own default for that fact.
 func ComparedIn(e *ast.Expr, at *regoast.Tracer) (found []Lookup) {
 	if !slices.Contains([]*ast.Builtin{ast.Equality, ast.Equal, ast.NotEqual, ast.Member}, ast.BuiltinMap[regoast.OperatorName(e)]) {

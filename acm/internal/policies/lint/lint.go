@@ -95,6 +95,7 @@ func (l *linter) checkForStatus() {
 	l.checkTeamRules()
 	l.checkInputKeys(used)
 	l.checkTracedValues()
+	l.checkOmittedFields()
 	for _, r := range l.rules {
 		l.checkWeekdays(r)
 	}

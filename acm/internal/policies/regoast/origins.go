@@ -23,6 +23,17 @@ type Origin struct {
 	DefaultType string
 	// Default is that default.
 	Default ast.Value
+	// computedFrom is the raw fact from which conversions and arithmetic have made the value. It falls as that rises if isReversed.
+	computedFrom ast.Ref
+	isReversed   bool
+}
+
+// RawFact returns the raw fact without which the value is undefined, or nil. isReversed is true if the value falls as that rises.
+func (o Origin) RawFact() (fact ast.Ref, isReversed bool) {
+	if o.Ref.HasPrefix(RawRef) && o.Default == nil {
+		return o.Ref, false
+	}
+	return o.computedFrom, o.isReversed
 }
 
 // AtKey returns the origin of the value under a key.
@@ -156,11 +167,34 @@ func (t *Tracer) resultOf(call *ast.Expr) Origin {
 		return t.ReadByObjectGet(call).withDefault(call.Operand(2).Value)
 	case ast.Minus: // It also subtracts sets, but facts and thresholds are never sets.
 		if first := t.OriginOf(call.Operand(0)); first.Ref == nil {
-			return Origin{TypeName: first.TypeName}
+			return t.withRawFact(Origin{TypeName: first.TypeName}, call)
 		}
-		return Origin{TypeName: "number"}
+		return t.withRawFact(Origin{TypeName: "number"}, call)
 	}
-	return Origin{TypeName: ScalarTypeName(builtin.Decl.Result()), Builtin: builtin}
+	return t.withRawFact(Origin{TypeName: ScalarTypeName(builtin.Decl.Result()), Builtin: builtin}, call)
+}
+
+// keepOrder are the built-ins whose result rises with an operand, or falls with the second one of a subtraction or a division.
+var keepOrder = []*ast.Builtin{
+	ast.Plus, ast.Minus, ast.Multiply, ast.Divide, ast.Round, ast.Floor, ast.Ceil, ast.Count, ast.ToNumber, ast.Lower, ast.Upper, ast.TrimSpace,
+	ast.UnitsParse, ast.UnitsParseBytes, ast.ParseNanos, ast.ParseRFC3339Nanos, ast.ParseDurationNanos,
+}
+
+// withRawFact returns the origin of a call's result with the first raw fact that it is computed from.
+func (t *Tracer) withRawFact(result Origin, call *ast.Expr) Origin {
+	builtin := ast.BuiltinMap[OperatorName(call)]
+	if !slices.Contains(keepOrder, builtin) {
+		return result
+	}
+	for i, operand := range call.Operands()[:builtin.Decl.Arity()] {
+		if fact, isReversed := t.OriginOf(operand).RawFact(); fact != nil {
+			reverses := i == 1 && (builtin == ast.Minus || builtin == ast.Divide)
+			result.computedFrom = fact
+			result.isReversed = isReversed != reverses
+			break
+		}
+	}
+	return result
 }
 
 // ReadByObjectGet returns the origin of the value that a call of object.get reads.

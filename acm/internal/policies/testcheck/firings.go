@@ -39,6 +39,9 @@ type Firings struct {
 	test     *ast.Rule
 	invented bundle.Problems
 	recorded recordedTypes
+	// files have the watched rules, and misread the warnings about their comparisons.
+	files   map[string]bool
+	misread bundle.Problems
 }
 
 // progress is how far a body has got.
@@ -88,7 +91,7 @@ func NewFirings(ctx context.Context, b *compile.Bundle, library *compile.Library
 	collected, _ := b.CollectRecordings(ctx) //nolint:errcheck // the run of the tests reports it
 	f := &Firings{
 		Steps: map[decision.OptionsKey]bool{}, bundle: b, library: library, recorded: typesOfRecordings(collected),
-		byRule: map[*ast.Location]*watchedRule{}, byExpr: map[*ast.Location]watchedExpr{},
+		byRule: map[*ast.Location]*watchedRule{}, byExpr: map[*ast.Location]watchedExpr{}, files: map[string]bool{},
 	}
 	reachable := b.ReachableRules()
 	for _, file := range sortedKeys(b.Modules) {
@@ -115,6 +118,7 @@ func (f *Firings) watch(compiled, written *ast.Rule) {
 	w.watchEachType(f.library)
 	f.rules = append(f.rules, w)
 	f.byRule[compiled.Location] = w
+	f.files[compiled.Location.File] = true
 	// Several compiled expressions may share a location. It stands for the first of them.
 	for i, e := range slices.Backward(compiled.Body) {
 		if e.Location != nil {
@@ -135,6 +139,9 @@ func (f *Firings) TraceEvent(e topdown.Event) {
 	case *ast.Expr:
 		if e.Op == topdown.EvalOp && len(node.With) > 0 {
 			f.checkGiven(&e, node.With)
+		}
+		if e.Op == topdown.EvalOp {
+			f.checkTextOrder(&e, node)
 		}
 		if at, isWatched := f.byExpr[node.Location]; isWatched && e.Op == topdown.EvalOp {
 			at.rule.begin(at.index, f.Trial)
@@ -271,7 +278,7 @@ func (f *Firings) ReadsClock() bool {
 }
 
 // NeverFired returns a warning for each rule that has not fired, at the line that it never got past, for each that never runs,
-// for each test that invents facts, and for each misspelled key of a mapping.
+// for each test that invents facts, for each wrong order of texts, and for each misspelled key of a mapping.
 func (f *Firings) NeverFired() (warnings bundle.Problems) {
 	var neverBegun bundle.Problems
 	for _, w := range f.rules {
@@ -289,7 +296,7 @@ func (f *Firings) NeverFired() (warnings bundle.Problems) {
 	if warnings == nil { // Otherwise a function was probably not called because its caller ended early.
 		warnings = neverBegun
 	}
-	return slices.Concat(f.neverRun, f.invented, misspelledKeys(f.bundle), warnings).SortByPlace()
+	return slices.Concat(f.neverRun, f.invented, f.misread, misspelledKeys(f.bundle), warnings).SortByPlace()
 }
 
 // obstacle returns the written expression that the rule never got past, and a text about it.
