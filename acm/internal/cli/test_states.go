@@ -66,7 +66,7 @@ func printStates(out io.Writer, name string, r exhaustive.Report) {
 		fmt.Fprintf(out, "%s: the states have the raw facts of recording %s\n", name, r.Recording)
 	}
 	for _, code := range r.SetAside {
-		why := cmp.Or(r.Undecided[code], "it fires although no pod has a fault; the states have a fixed time, and lack facts such as a member's lag")
+		why := cmp.Or(r.Undecided[code], "it fires although no pod has a fault; the states have a fixed time, and lack facts such as a member's lag or your objects")
 		fmt.Fprintf(out, "%s: the states were tried without %s, so only your tests check it. In the states, %s\n", name, code, why)
 	}
 	tried := fmt.Sprintf("%d of %d states", r.States, r.AllStates)

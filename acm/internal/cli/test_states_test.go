@@ -126,6 +126,7 @@ func TestSetting(t *testing.T) {
 
 		"a count as a boolean":       {job(".backup.status.active == true", `{"backup": {"status": {"active": true}}}`), "jobs.backup has true or false in status.active, where jobs have a whole number"},
 		"an object without its name": {job(".status.active == 1", `{"status": {"active": 1}}`), `jobs has the objects by their names, as in jobs["backup"].metadata`},
+		"an object that is not read": {job(".nightly.status.active == 1", `{"nightly": {"status": {"active": 1}}}`), `jobs has only the object "backup", and never "nightly"`},
 		"a field that no Job has":    {job(".backup.status.running == 1", `{"backup": {"status": {"running": 1}}}`), "has the field status.running, which jobs never have"},
 
 		"a list in a comparison": {depth("sum by (q) (d)", " > 9", "10"), "data.facts.raw.prometheus.depth is a list, but is compared with 9"},

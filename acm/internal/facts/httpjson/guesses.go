@@ -130,7 +130,7 @@ func (g Guess) emptyAnswers() []any {
 
 // valueFor returns the field's value for an answer, or nil.
 func (g Guess) valueFor(ctx context.Context, answer any) any {
-	value, _ := firstResult(ctx, g.code, answer, variables{Pods: map[string]any{}}) //nolint:errcheck // then the fact is unknown
+	value, _ := onlyResult(ctx, g.code, answer, variables{Pods: map[string]any{}}) //nolint:errcheck // then the fact is unknown
 	if object, _ := value.(map[string]any); g.Field != "" {
 		value = object[g.Field]
 	}

@@ -17,7 +17,7 @@ import (
 
 const notInAnswer = "missing or null in the answer"
 
-// applyTo returns the first value that the mapping gives for an answer, or nil if it gives none. A team's mapping runs in a sandbox.
+// applyTo returns the value that the mapping gives for an answer, or nil if it gives none. A team's mapping runs in a sandbox.
 func (m Mapping) applyTo(ctx context.Context, answer any, v variables) (any, error) {
 	if m.code == nil {
 		return nil, nil
@@ -25,7 +25,7 @@ func (m Mapping) applyTo(ctx context.Context, answer any, v variables) (any, err
 	if namespace, team := ctx.Value(teamKey{}).(string); team {
 		return m.applyInSandbox(ctx, namespace, answer, v, false)
 	}
-	return firstResult(ctx, m.code, answer, v)
+	return onlyResult(ctx, m.code, answer, v)
 }
 
 // compileByField splits a jq program that ends in an object into one program for each key, so that one key can fail without the others.
@@ -75,7 +75,7 @@ func (m Mapping) applyByField(ctx context.Context, answer any, v variables) (any
 	found := map[string]any{}
 	anyKnown := false
 	for name, code := range fields {
-		one, fieldErr := firstResult(ctx, code, answer, v)
+		one, fieldErr := onlyResult(ctx, code, answer, v)
 		object, _ := one.(map[string]any)
 		anyKnown = anyKnown || len(object) > 0
 		maps.Copy(found, object)
@@ -89,16 +89,26 @@ func (m Mapping) applyByField(ctx context.Context, answer any, v variables) (any
 	return found, nil
 }
 
-// firstResult runs compiled jq code on an answer, and returns its first value, or nil.
-func firstResult(ctx context.Context, code *gojq.Code, answer any, v variables) (any, error) {
-	value, some := code.RunWithContext(ctx, answer, v.Pod, v.Item, v.Pods, v.Leaderless).Next()
-	if err, failed := value.(error); failed {
-		return nil, fmt.Errorf("mapping the answer: %w", err)
+var errSeveralValues = errors.New("the mapping gives several different values; combine them, as in [.replicas[].lag] | max")
+
+// onlyResult runs compiled jq code on an answer, and returns its value, or nil. To choose one of several values would be a guess.
+func onlyResult(ctx context.Context, code *gojq.Code, answer any, v variables) (any, error) {
+	results := code.RunWithContext(ctx, answer, v.Pod, v.Item, v.Pods, v.Leaderless)
+	var first any
+	for n := 0; ; n++ {
+		value, some := results.Next()
+		err, failed := value.(error)
+		switch {
+		case !some:
+			return first, nil
+		case failed:
+			return nil, fmt.Errorf("mapping the answer: %w", err)
+		case n == 0:
+			first = value
+		case gojq.Compare(value, first) != 0:
+			return nil, errSeveralValues
+		}
 	}
-	if !some {
-		return nil, nil
-	}
-	return value, nil
 }
 
 // decodeInto decodes a mapping's result into a fact. It fails if the result does not fit the fact's fields.

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAFieldThatTheAnswerLacksIsUnknown(t *testing.T) {
-	answers := map[string]string{"/": `{"state": "ok", "raft": {"synced": false}, "errors": []}`}
+	answers := map[string]string{"/": `{"state": "ok", "raft": {"synced": false}, "errors": [], "lags": [0, 0, 90]}`}
 	serve(t, "127.0.91.1:8090", answers)
 	for program, want := range map[string]string{
 		`.state == "ok"`:                     "true",
@@ -23,6 +23,8 @@ func TestAFieldThatTheAnswerLacksIsUnknown(t *testing.T) {
 		`.state == "ok" and .Led == true`:    `no field "Led"`,
 		`if .State then true else false end`: `no field "State"`,
 		`(.State // "down") == "ok"`:         "false",
+		`.lags[] < 30`:                       "several different values",
+		`.lags[] < 99`:                       "true",
 		`.error == null`:                     "true",
 		`if .State == "ok" then {healthy: true} else {healthy: false} end`: `no field "State"`,
 		`if .state == "no" then {healthy: true} else {healthy: false} end`: "false",

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"reflect"
 	"slices"
 	"strings"
@@ -58,6 +59,9 @@ func WhyNever(settings, raw map[string]any) string {
 		}
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			err := list.checkObject(byName[name])
+			if err == nil && !list.mayHave(name) {
+				return fmt.Sprintf(".%s has only the object %q, and never %q", key, list.Name, name)
+			}
 			if err == nil {
 				continue
 			}
@@ -68,6 +72,13 @@ func WhyNever(settings, raw map[string]any) string {
 		}
 	}
 	return ""
+}
+
+// mayHave reports whether the list can have an object of this name, in any application.
+func (l List) mayHave(name string) bool {
+	pattern := strings.NewReplacer("{application}", "*", "{namespace}", "*").Replace(cmp.Or(l.Name, "*"))
+	matches, _ := path.Match(pattern, name) //nolint:errcheck // Check allows only a DNS name
+	return matches
 }
 
 // decoder returns nil for a resource of which only the metadata has a known type.

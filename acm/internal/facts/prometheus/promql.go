@@ -11,7 +11,7 @@ import (
 	"assent.dev/assent/acm/internal/model/decision"
 )
 
-// Doubts returns warnings, each with its path in the settings, about queries that Prometheus would refuse and placeholders that will not
+// Doubts returns warnings, each with its path in the settings, about queries that would give no fact and placeholders that will not
 // be replaced. They are not errors, since other servers with the same API accept more than PromQL, as VictoriaMetrics does.
 func Doubts(settings map[string]any) (doubts []string) {
 	s, err := Parse(settings, decision.ApplicationRef{Namespace: "default", Name: "app"})
@@ -36,10 +36,26 @@ func Doubts(settings map[string]any) (doubts []string) {
 				doubts = append(doubts, fmt.Sprintf("%s: Prometheus would refuse %q: %v", at, query, err))
 			case expression.Type() != parser.ValueTypeVector && expression.Type() != parser.ValueTypeScalar:
 				doubts = append(doubts, fmt.Sprintf("%s: %q gives %s; write a query that gives an instant vector or a scalar", at, query, parser.DocumentedType(expression.Type())))
+			case part.name != "lists" && filterOf(expression) != "":
+				doubts = append(doubts, fmt.Sprintf("%s: %q gives the compared value or nothing, and then the fact is unknown; write `%s bool` for 1 or 0",
+					at, query, filterOf(expression)))
 			}
 		}
 	}
 	return doubts
+}
+
+// filterOf returns the operator of an expression that is a comparison, or "". Without bool, PromQL drops the series for which it is false.
+func filterOf(expression parser.Expr) string {
+	switch e := expression.(type) {
+	case *parser.ParenExpr:
+		return filterOf(e.Expr)
+	case *parser.BinaryExpr:
+		if e.Op.IsComparisonOperator() && !e.ReturnBool {
+			return e.Op.String()
+		}
+	}
+	return ""
 }
 
 func newParser() parser.Parser {

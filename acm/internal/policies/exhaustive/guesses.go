@@ -24,8 +24,8 @@ const (
 	queriedCollector = "prometheus"
 )
 
-// queryDefault matches the end of a query that gives a number in place of no result.
-var queryDefault = regexp.MustCompile(`(?i)\bor\s+(?:on\s*\(\s*\)\s*)?vector\s*\(\s*([-+.e\d]+)\s*\)[\s)]*$`)
+// queryDefault matches the part of a query that gives a number in place of no result.
+var queryDefault = regexp.MustCompile(`(?i)\bor\s+(?:on\s*\(\s*\)\s*)?vector\s*\(\s*([-+.e\d]+)\s*\)[\s)]*(?:$|or\b)`)
 
 // guessesOfQueries returns a warning for each default of a query that lets a step pass, unless a recording has another result.
 func (c checker) guessesOfQueries(ctx context.Context, m bundle.Manifest, recordings []recordedRaw) (warnings bundle.Problems) {
@@ -42,7 +42,7 @@ func (c checker) guessesOfQueries(ctx context.Context, m bundle.Manifest, record
 		}
 		if err == nil && !slices.ContainsFunc(recordings, hasAnother) && c.liftsHold(ctx, queriedCollector, map[string]any{name: value}) {
 			warnings = append(warnings, bundle.Problem{Message: fmt.Sprintf("the query %s gives %v if its metric is misspelled or not scraped, and that guess lets a step pass; "+
-				"end it with `or 0 * sum(METRIC)`, for a metric of the same server that always exists. If the guess is right, record another result", name, value)})
+				"replace its default with `or 0 * sum(METRIC)`, for a metric of the same server that always exists. If the guess is right, record another result", name, value)})
 		}
 	}
 	return warnings

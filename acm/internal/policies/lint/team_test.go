@@ -52,14 +52,16 @@ func TestSettingsThatAServerWouldNotTake(t *testing.T) {
 	lintCases(t, map[string]lintCase{
 		"no range": {files: server(`"a": "1", "errors": "rate(errors_total)"`),
 			warned: `redis/.manifest:3: metadata.assent.collectors.prometheus.settings.raw.errors: Prometheus would refuse "rate(errors_total)": 1:6: parse error: expected type range vector in call to function "rate", got instant vector`},
-		"an unknown function":          {files: server(`"errors": "rat(x[1m])"`), warned: `unknown function with name "rat"`},
-		"no instant vector":            {files: server(`"errors": "x[1m]"`), warned: `raw.errors: "x[1m]" gives range vector; write a query that gives an instant vector or a scalar`},
-		"a placeholder that is none":   {files: server(`"errors": "x{app=\"{app}\"}"`), warned: "raw.errors: {app} stays as it is; did you mean {application}?"},
-		"a misspelled one":             {files: server(`"errors": "x{ns=\"{namesapce}\"}"`), warned: "did you mean {namespace}?"},
-		"of an exporter":               {files: with(`"prometheus": {"max_age_seconds": 10, "port": 1, "settings": {"raw": {"k": "x{ns=\"{ns}\"}"}}}`), warned: "raw.k: {ns} stays as it is"},
-		"of a URL":                     {files: with(`"http": {"max_age_seconds": 10, "settings": {"cluster": {"url": "http://p/{name}", "raw": "."}}}`), warned: "cluster.url: {name} stays as it is; did you mean {namespace}?"},
-		"what Prometheus takes":        {files: server(`"a": "sum by (pod) (rate(x{app=\"{application}\", ns=~\"{namespace}|b{2}\", route=\"/users/{id}\"}[1m]))", "b": "1"`)},
-		"nothing that wants a setting": {files: with(`"etcd": {"max_age_seconds": 10}`)},
+		"an unknown function":            {files: server(`"errors": "rat(x[1m])"`), warned: `unknown function with name "rat"`},
+		"a comparison":                   {files: server(`"lags": "(max(lag) > 30)"`), warned: "write `> bool`"},
+		"a comparison that gives 0 or 1": {files: server(`"a": "max(lag) > bool 30", "b": "count(lag > 30)"`)},
+		"no instant vector":              {files: server(`"errors": "x[1m]"`), warned: `raw.errors: "x[1m]" gives range vector; write a query that gives an instant vector or a scalar`},
+		"a placeholder that is none":     {files: server(`"errors": "x{app=\"{app}\"}"`), warned: "raw.errors: {app} stays as it is; did you mean {application}?"},
+		"a misspelled one":               {files: server(`"errors": "x{ns=\"{namesapce}\"}"`), warned: "did you mean {namespace}?"},
+		"of an exporter":                 {files: with(`"prometheus": {"max_age_seconds": 10, "port": 1, "settings": {"raw": {"k": "x{ns=\"{ns}\"}"}}}`), warned: "raw.k: {ns} stays as it is"},
+		"of a URL":                       {files: with(`"http": {"max_age_seconds": 10, "settings": {"cluster": {"url": "http://p/{name}", "raw": "."}}}`), warned: "cluster.url: {name} stays as it is; did you mean {namespace}?"},
+		"what Prometheus takes":          {files: server(`"a": "sum by (pod) (rate(x{app=\"{application}\", ns=~\"{namespace}|b{2}\", route=\"/users/{id}\"}[1m]))", "b": "1"`)},
+		"nothing that wants a setting":   {files: with(`"etcd": {"max_age_seconds": 10}`)},
 	})
 }
 
