@@ -52,7 +52,7 @@ func (p *plugin) maintainCommand() *cobra.Command {
 
 If --exec names an executable, it gets the node's name as its argument. A command with spaces is run by sh, with the name in $NODE.
 An interrupted command is run again. The progress is stored in a Lease in Assent's namespace (--acm-namespace), which also prevents a second run.
-The exit code is 0 if all nodes are upgraded and each moved workload has as many Ready pods as before, and 3 if a node was left out. With --dry-run it is 2 if a node would block, and 4 if that is unknown.
+The exit code is 0 if all nodes are upgraded and each moved workload has as many Ready pods as before, and 3 if a node or its pods were left out. With --dry-run it is 2 if a node would block, and 4 if that is unknown.
 
 --dry-run names each node whose drain would block, the owner of the cause, and the fix. It works without Assent, and changes nothing. Where you may, it sends dry runs of the evictions and of the new pods to the API server; --dry-run=client only reads. Without names or -l it covers all nodes.`,
 		Example: "  kubectl assent maintain --dry-run\n  kubectl assent maintain -l pool=db --max-nodes 10 --exec ./reboot.sh\n  kubectl assent maintain -l pool=db --max-nodes 10 --dry-run",

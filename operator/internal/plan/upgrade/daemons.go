@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"cmp"
 	"encoding/json"
 	"hash/crc32"
 	"maps"
@@ -131,27 +130,22 @@ func (p *planner) daemonShortage(m *member) *shortage {
 
 // noteDaemonSets stores which DaemonSets have to come back on the member's node.
 func (p *planner) noteDaemonSets(m *member) {
-	m.DaemonSets = nil
+	m.DaemonSets = []DaemonSet{}
 	for set, runsOn := range p.in.Survey.DaemonSets {
 		if runsOn[m.Name] {
 			m.DaemonSets = append(m.DaemonSets, set)
 		}
 	}
 	slices.SortFunc(m.DaemonSets, func(a, b DaemonSet) int { return strings.Compare(a.Name, b.Name) })
-	m.daemonSets = append([]DaemonSet{}, m.DaemonSets...)
 }
 
 // lostDaemonSet returns a DaemonSet that has fewer Ready pods on the upgraded nodes than before, or nil. Its own status does not show that,
 // since it no longer wants a pod on such a node. The nodes count together, because successors may take each other's places.
-// Only a member that lacks one keeps its DaemonSets in the State, which keeps that small.
-func (p *planner) lostDaemonSet() (found *shortage) {
+func (p *planner) lostDaemonSet() *shortage {
 	var upgraded []*member
 	gained := map[DaemonSet]int{}
 	for _, m := range p.members {
-		if len(m.DaemonSets) > 0 {
-			m.daemonSets = m.DaemonSets
-		}
-		if m.Skipped || m.Stage != Done || m.daemonSets == nil || whyUnavailable(m.node) != "" {
+		if m.Skipped || m.Stage != Done || m.DaemonSets == nil || whyUnavailable(m.node) != "" {
 			continue
 		}
 		upgraded = append(upgraded, m)
@@ -159,19 +153,17 @@ func (p *planner) lostDaemonSet() (found *shortage) {
 			if runsOn[m.Name] {
 				gained[set]++
 			}
-			if slices.Contains(m.daemonSets, set) {
+			if slices.Contains(m.DaemonSets, set) {
 				gained[set]--
 			}
 		}
 	}
 	for _, m := range upgraded {
-		m.DaemonSets = nil
-		at := slices.IndexFunc(m.daemonSets, func(set DaemonSet) bool { return gained[set] < 0 && !p.in.Survey.DaemonSets[set][m.Name] })
-		if at >= 0 {
-			m.DaemonSets = m.daemonSets
-			text := m.daemonSets[at].Name + " no longer runs on " + m.Name + " (see the node's labels and taints)"
-			found = cmp.Or(found, &shortage{node: m.Name, text: text})
+		for _, set := range m.DaemonSets {
+			if gained[set] < 0 && !p.in.Survey.DaemonSets[set][m.Name] {
+				return &shortage{node: m.Name, text: set.Name + " no longer runs on " + m.Name + " (see the node's labels and taints)"}
+			}
 		}
 	}
-	return found
+	return nil
 }

@@ -117,7 +117,7 @@ func TestDaemonSetsThatLeaveANode(t *testing.T) {
 	t.Run("a later loss", func(t *testing.T) {
 		f := begin(t, Request{}, 2, 1, "n0", "n1")
 		f.upgradeNode("n0")
-		require.Empty(t, f.State.Members[0].DaemonSets, "the Lease must not grow with the pool")
+		f.resumeWith(Request{})
 		unlabel(f)
 		f.upgradeNode("n1")
 		f.resumeWith(Request{})

@@ -102,10 +102,6 @@ type notes struct {
 	since time.Time
 	// before is the census from when this run took the node, until the moved workloads are whole again.
 	before census
-	// whole are the moved workloads that were whole again, and that the State no longer has.
-	whole []MovedWorkload
-	// daemonSets are the Member's DaemonSets, also once the State no longer has them. It is nil if this run has never known them.
-	daemonSets []DaemonSet
 	// setAside means that the node was given back once, so that the other nodes go first.
 	setAside bool
 	// postponed means that the node had an obstacle while others were out.
@@ -192,6 +188,8 @@ type Result struct {
 	Failures []string
 	// LeftOut has the reason for each node that is not upgraded.
 	LeftOut map[string]string
+	// Short describes the moved workloads that may lack pods although nothing has failed, as after --skip.
+	Short []string
 	// Finished means that nothing is left to resume.
 	Finished bool
 }

@@ -68,7 +68,7 @@ func (f *fixture) settle() {
 		f.Survey = &Survey{Pods: f.pods, Owners: map[Workload]Owner{}, Pick: func(_, pending []string, _ int) []string { return pending }, Prefer: func([]string) Preference { return f.preference }}
 		f.Survey.UnreadyDaemons = f.unreadyDaemons
 		f.Survey.DaemonSets = NodesOfDaemonSets(f.Nodes, f.daemonPods, f.daemonSets)
-		for _, w := range f.State.ShortWorkloads(f.pods, f.Memory) {
+		for _, w := range f.State.ShortWorkloads(f.pods) {
 			f.Survey.Owners[w] = f.owners[w]
 		}
 		f.Pods = map[types.UID][]Pod{}

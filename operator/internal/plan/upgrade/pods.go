@@ -68,6 +68,15 @@ func troubleOf(pod *corev1.Pod) string {
 	return "it is " + string(pod.Status.Phase) + " on " + pod.Spec.NodeName + ", and not Ready"
 }
 
+// countedAs returns the pod's workload. A pod without a controller is a task of its own.
+func (p Pod) countedAs() Workload {
+	if p.Owner != "" || p.Workload != (Workload{}) {
+		return p.Workload
+	}
+	namespace, name, _ := strings.Cut(p.Name, "/")
+	return Workload{APIVersion: "v1", Kind: "Pod", Namespace: namespace, Name: name, IsTask: true}
+}
+
 // describe returns the pod's name, and its Trouble if it has one.
 func (p Pod) describe() string { return strings.TrimSuffix(p.Name+": "+p.Trouble, ": ") }
 

@@ -110,7 +110,7 @@ func (p *planner) replaceMember(m *member, successor *corev1.Node) {
 	m.Name = successor.Name
 	m.UID = successor.UID
 	m.node = successor
-	m.notes = notes{since: p.in.Now, before: m.before, whole: m.whole, daemonSets: m.daemonSets}
+	m.notes = notes{since: p.in.Now, before: m.before}
 	if m.Stage != Done {
 		p.markReturned(m, text)
 	}
@@ -231,7 +231,7 @@ func (p *planner) setAsideHeldNode() bool {
 	return false
 }
 
-// useOrRequestSurvey reports whether the Input has a Survey that shows no lost pod. It notes the orphaned and preempted pods.
+// useOrRequestSurvey reports whether the Input has a Survey. It notes the orphaned and preempted pods.
 // If there is none, it asks for one when that is due.
 func (p *planner) useOrRequestSurvey() bool {
 	if p.in.Survey == nil {
@@ -239,13 +239,17 @@ func (p *planner) useOrRequestSurvey() bool {
 		return false
 	}
 	p.Memory.surveyAt = p.in.Now.Add(max(podsEvery, time.Duration(len(p.in.Survey.Pods))*delayPerPod))
+	isFirst := p.Memory.census.counts == nil
 	p.Memory.census = newCensus(p.in.Survey.Pods)
+	if isFirst {
+		p.resumePreemptions()
+	}
 	p.Memory.awaitsPendingPods = false
 	for _, m := range p.members {
 		p.noteOrphanedPods(m)
 		p.notePreemptedPods(m)
 	}
-	return !p.hasFailed()
+	return true
 }
 
 // noteOrphanedPods makes the member wait for the pods that were on its predecessor when that was deleted.
@@ -288,6 +292,9 @@ func (p *planner) pickNodes(waiting, candidates []*member, freePlaces int) {
 			p.takeNode(m)
 			freePlaces--
 		}
+	}
+	if len(picked) > 0 {
+		p.noteExposedWorkloads()
 	}
 	if !p.inProgress() {
 		p.waitOrLeaveOut(waiting, "applications that can spare no node")
@@ -350,6 +357,7 @@ func (p *planner) takeNode(m *member) {
 	// Pods that left in an earlier attempt are still waited for.
 	awaited := m.missingPods(p.in.Survey.Pods)
 	p.noteMovedPods(m, p.in.Survey.Pods)
+	p.takeOverBaselines(m)
 	m.UnreadyDaemons = p.in.Survey.UnreadyDaemons[m.Name]
 	p.noteDaemonSets(m)
 	m.before = p.Memory.census
@@ -418,6 +426,7 @@ func (p *planner) awaitReturns() {
 		p.awaitWorkload(short)
 	default:
 		p.endRun()
+		p.Result.Short = p.skippedShortages()
 	}
 }
 

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +13,11 @@ import (
 // resumeWith starts another run of the same upgrade.
 func (f *fixture) resumeWith(r Request) {
 	r.Now = f.Now
-	state, resumed, err := Begin(&f.State, f.Nodes, r)
+	text, err := json.Marshal(f.State)
+	require.NoError(f, err)
+	var stored State
+	require.NoError(f, json.Unmarshal(text, &stored))
+	state, resumed, err := Begin(&stored, f.Nodes, r)
 	require.NoError(f, err)
 	require.True(f, resumed)
 	f.State = state

@@ -57,13 +57,13 @@ type Member struct {
 	Owners map[types.UID]bool `json:"owners,omitempty"`
 	// UnreadyBefore are the pods of those owners that were not Ready when the node was taken. The upgrade does not wait for them.
 	UnreadyBefore []types.UID `json:"unreadyBefore,omitempty"`
-	// Moved are the workloads of those pods, until they are whole again. A pod that is refused never exists, so only their size shows it.
+	// Moved are the workloads of those pods, until a later node takes them over. A pod that is refused never exists, so only their size shows it.
 	// Those of a skipped member are not waited for.
 	Moved []MovedWorkload `json:"moved,omitempty"`
 	// UnreadyDaemons are the node's DaemonSets and static pods that were not Ready when it was taken. The upgrade does not wait for them.
 	UnreadyDaemons []string `json:"unreadyDaemons,omitempty"`
-	// DaemonSets are those that had a Ready pod on the node when it was taken, until they have one again.
-	DaemonSets []DaemonSet `json:"daemonSets,omitempty"`
+	// DaemonSets are those that had a Ready pod on the node when it was taken. It is nil if no run has taken the node.
+	DaemonSets []DaemonSet `json:"daemonSets,omitzero"`
 	// Watch is set for a while after a command that had no visible effect.
 	Watch LateEffectWatch `json:"watch,omitzero"`
 	// Predecessor names the deleted node that had this place, until no pod is bound to it.
@@ -85,11 +85,30 @@ type State struct {
 	// Changed is when a member last changed its stage.
 	Changed time.Time `json:"changed"`
 	Members []Member  `json:"members"`
+	// Exposed are the further workloads that the moved pods may preempt, as they were when the last node was taken.
+	Exposed []ExposedWorkload `json:"exposed,omitempty"`
+	// LacksBaselines means that the State was stored WithoutBaselines.
+	LacksBaselines bool `json:"lacksBaselines,omitempty"`
+}
+
+// WithoutBaselines returns a copy without the part that grows with the cluster's workloads. A run that resumes from it cannot confirm
+// that those are whole.
+func (s State) WithoutBaselines() State {
+	s = s.Clone()
+	s.LacksBaselines = true
+	s.Exposed = nil
+	for i := range s.Members {
+		if m := &s.Members[i]; m.Stage == Done && len(m.Owners) == 0 && !m.Skipped {
+			m.Moved = nil
+		}
+	}
+	return s
 }
 
 // Clone returns a deep copy.
 func (s State) Clone() State {
 	s.Members = slices.Clone(s.Members)
+	s.Exposed = slices.Clone(s.Exposed)
 	for i := range s.Members {
 		m := &s.Members[i]
 		m.Owners = maps.Clone(m.Owners)

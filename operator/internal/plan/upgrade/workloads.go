@@ -82,32 +82,26 @@ type podCount struct{ existing, ready int }
 func countPods(pods []Pod) map[Workload]podCount {
 	counts := map[Workload]podCount{}
 	for _, pod := range pods {
-		if pod.Workload == (Workload{}) || pod.Terminating {
+		w := pod.countedAs()
+		if w == (Workload{}) || pod.Terminating {
 			continue
 		}
-		count := counts[pod.Workload]
+		count := counts[w]
 		count.existing++
 		if pod.Ready {
 			count.ready++
 		}
-		counts[pod.Workload] = count
+		counts[w] = count
 	}
 	return counts
 }
 
 // ShortWorkloads returns the moved workloads that have fewer Ready pods than before. A Survey needs their Owners.
-func (s State) ShortWorkloads(pods []Pod, memory Memory) []Workload {
+func (s State) ShortWorkloads(pods []Pod) []Workload {
 	counts := countPods(pods)
 	short := map[Workload]bool{}
 	for _, m := range s.Members {
 		for _, moved := range m.Moved {
-			if !m.Skipped && counts[moved.Workload].ready < moved.Ready {
-				short[moved.Workload] = true
-			}
-		}
-	}
-	for _, n := range memory.notes {
-		for _, moved := range n.whole {
 			if counts[moved.Workload].ready < moved.Ready {
 				short[moved.Workload] = true
 			}
@@ -137,12 +131,26 @@ func (p *planner) noteMovedPods(m *member, pods []Pod) {
 	for _, pod := range onNode {
 		// The last Survey may be older than a pod.
 		ready := max(p.Memory.census.counts[pod.Workload].ready, counts[pod.Workload].ready)
-		at := slices.IndexFunc(m.Moved, func(moved MovedWorkload) bool { return moved.Workload == pod.Workload })
+		at := m.indexOfMoved(pod.Workload)
 		switch {
 		case at >= 0:
 			m.Moved[at].Ready = max(m.Moved[at].Ready, ready)
 		case ready > 0:
 			m.Moved = append(m.Moved, MovedWorkload{Workload: pod.Workload, Ready: ready})
+		}
+	}
+}
+
+func (m *Member) indexOfMoved(w Workload) int {
+	return slices.IndexFunc(m.Moved, func(moved MovedWorkload) bool { return moved.Workload == w })
+}
+
+// takeOverBaselines removes the member's workloads from the upgraded nodes, where they are whole now. So the State has a workload once,
+// and one --skip is enough.
+func (p *planner) takeOverBaselines(m *member) {
+	for _, other := range p.members {
+		if other.Stage == Done && !other.Skipped {
+			other.Moved = slices.DeleteFunc(other.Moved, func(moved MovedWorkload) bool { return m.indexOfMoved(moved.Workload) >= 0 })
 		}
 	}
 }
@@ -156,27 +164,22 @@ type shortage struct {
 }
 
 // findShortage returns a workload that is not as whole as before its pods moved, or nil. A refused one comes first.
-// It also takes the workloads of upgraded nodes that are whole again out of the State, which keeps that small.
+// It forgets a task that is whole again, since the task's later end is not the upgrade's doing.
 func (p *planner) findShortage() (found *shortage) {
-	p.noteLateFailures()
 	for _, m := range p.members {
 		if m.Skipped {
 			continue
 		}
-		var short []MovedWorkload
+		isWhole := true
 		for _, moved := range m.Moved {
 			s := p.shortageOf(m, moved)
-			if s == nil {
-				continue
-			}
-			short = append(short, moved)
-			if found == nil || (s.isRefused && !found.isRefused) {
+			isWhole = isWhole && s == nil
+			if found == nil || (s != nil && s.isRefused && !found.isRefused) {
 				found = s
 			}
 		}
-		if m.Stage == Done && len(short) == 0 {
-			m.whole = slices.Concat(m.whole, slices.DeleteFunc(m.Moved, MovedWorkload.EndsByItself))
-			m.Moved = nil
+		if m.Stage == Done && isWhole {
+			m.Moved = slices.DeleteFunc(m.Moved, MovedWorkload.EndsByItself)
 			m.before = census{}
 		}
 		if found == nil {
@@ -186,24 +189,19 @@ func (p *planner) findShortage() (found *shortage) {
 	return cmp.Or(found, p.lostDaemonSet())
 }
 
-// noteLateFailures returns a workload to the State if it was whole, and now has fewer Ready pods. Only its owner tells a loss from a scale-in.
-// Only one member gets the workload, so that one --skip is enough.
-func (p *planner) noteLateFailures() {
-	isNoted := map[Workload]bool{}
+// skippedShortages describes the workloads that the run has not waited for, and that are not known to be whole.
+func (p *planner) skippedShortages() (texts []string) {
+	if p.State.LacksBaselines {
+		texts = append(texts, "the workloads that earlier runs have moved, since the Lease had no room for their sizes")
+	}
 	for _, m := range p.members {
 		for _, moved := range m.Moved {
-			isNoted[moved.Workload] = true
-		}
-	}
-	for _, m := range slices.Backward(p.members) {
-		for i, moved := range slices.Backward(m.whole) {
-			if !isNoted[moved.Workload] && p.shortageOf(m, moved) != nil {
-				isNoted[moved.Workload] = true
-				m.Moved = append(m.Moved, moved)
-				m.whole = slices.Concat(m.whole[:i], m.whole[i+1:])
+			if s := p.shortageOf(m, moved); s != nil {
+				texts = append(texts, s.text)
 			}
 		}
 	}
+	return slices.Compact(slices.Sorted(slices.Values(texts)))
 }
 
 func (p *planner) shortageOf(m *member, moved MovedWorkload) *shortage {

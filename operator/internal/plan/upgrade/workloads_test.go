@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -74,6 +75,22 @@ func TestMovedWorkloads(t *testing.T) {
 		f.requireMarked("n1")
 		require.Equal(t, map[Workload]int{web: 3}, f.State.SkippedWorkloads())
 	})
+	t.Run("the result names what a skipped node's workload still lacks", func(t *testing.T) {
+		for replicas, want := range map[int][]string{2: nil, 3: {"Deployment shop/web has 2 of 3 Ready pods"}} {
+			f := afterFirstNode(t, 1, Owner{})
+			f.owners[web] = Owner{Replicas: &replicas}
+			f.resumeWith(Request{Skip: []string{"n0"}})
+			f.requireResult("")
+			require.Equal(t, want, f.result.Short)
+		}
+	})
+	t.Run("only the last node keeps a workload", func(t *testing.T) {
+		f := afterFirstNode(t, 3, Owner{})
+		f.pods = append(f.pods, podOn("n0", "d"))
+		f.settle()
+		require.Empty(t, f.State.Members[0].Moved)
+		require.Equal(t, []MovedWorkload{{web, 3}}, f.State.Members[1].Moved)
+	})
 	t.Run("an owner that cannot be read holds until the deadline", func(t *testing.T) {
 		f := afterFirstNode(t, 3, Owner{})
 		pass(f, 30*time.Minute)
@@ -142,14 +159,21 @@ func TestMovedWorkloads(t *testing.T) {
 		"a later loss of all pods":        {0, refused, "after the drain of n0, Deployment shop/web has 0 of 3 Ready pods: failed quota"},
 		"a later loss of an unread owner": {2, Owner{}, "has 2 of 3 Ready pods"},
 	} {
-		for _, nodes := range []int{2, 3} {
-			t.Run(fmt.Sprint(name, ", with ", nodes, " nodes"), func(t *testing.T) {
+		for _, run := range []struct {
+			nodes     int
+			isResumed bool
+		}{{2, false}, {3, false}, {2, true}, {3, true}} {
+			nodes := run.nodes
+			t.Run(fmt.Sprint(name, ", with ", nodes, " nodes, resumed: ", run.isResumed), func(t *testing.T) {
 				f := newFixture(t, readyNodes(nodes), 1, Request{})
 				f.pods = []Pod{podOn("n0", "a"), podOn("other", "b"), podOn("other", "c")}
 				f.settle()
 				f.pods = append(f.pods[1:], podOn("other", "d"))
 				f.upgradeNode("n0")
 				f.requireMarked("n1")
+				if run.isResumed {
+					f.resumeWith(Request{})
+				}
 				f.pods[2].Ready = false
 				f.pods = f.pods[:c.remaining]
 				f.owners = map[Workload]Owner{web: c.owner}
@@ -209,6 +233,17 @@ func TestMovedWorkloads(t *testing.T) {
 	})
 }
 
+func TestAResumedRunWithoutBaselines(t *testing.T) {
+	f := newFixture(t, readyNodes(2), 1, Request{})
+	f.settle()
+	f.upgradeNode("n0")
+	f.State = f.State.WithoutBaselines()
+	f.resumeWith(Request{})
+	f.upgradeNode("n1")
+	f.requireResult("")
+	require.Len(t, f.result.Short, 1)
+}
+
 func TestARunningJobCountsWhileItsPodIsNotReady(t *testing.T) {
 	pod := corev1.Pod{Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever}, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 	pod.OwnerReferences = []metav1.OwnerReference{{Kind: "Job", Name: "backup", Controller: new(true)}}
@@ -251,24 +286,33 @@ func TestPreemptedWorkloads(t *testing.T) {
 		failure string
 	}{
 		"preempted":                   {podOf("batch", "b", "other", 0), []Pod{successor}, "Deployment shop/batch has 0 of 1 Ready pods"},
-		"without a controller":        {Pod{Name: "shop/b", UID: "b", Node: "other", Ready: true}, []Pod{successor}, "no controller creates it again"},
+		"without a controller":        {Pod{Name: "shop/b", UID: "b", Node: "other", Ready: true}, []Pod{successor}, "Pod shop/b has 0 of 1 Ready pods"},
+		"a task on another node":      {Pod{Name: "shop/b", UID: "b", Owner: "task", Workload: taskOf("build").Workload, Node: "third", Ready: true}, []Pod{successor}, ""},
+		"drained with --force":        {Pod{Name: "shop/b", UID: "b", Node: "n0", Ready: true}, []Pod{podOf("web", "new", "n0", 10)}, ""},
 		"a task that has ended":       {taskOf("done"), []Pod{successor}, ""},
 		"a preempted task":            {taskOf("build"), []Pod{successor}, "TaskRun shop/build has 0 of 1 Ready pods"},
 		"preempted, and back":         {podOf("batch", "b", "other", 0), []Pod{successor, podOf("batch", "c", "n0", 0)}, ""},
 		"lost on another node":        {podOf("batch", "b", "third", 0), []Pod{successor}, ""},
 		"lost with the same priority": {podOf("batch", "b", "other", 10), []Pod{successor}, ""},
 	} {
-		t.Run(name, func(t *testing.T) {
+		play := func(t *testing.T, interrupt func(*fixture), failure string) {
 			f := newFixture(t, readyNodes(1), 1, Request{})
 			f.pods = []Pod{podOf("web", "old", "n0", 10), c.lost}
 			f.owners = map[Workload]Owner{taskOf("done").Workload: {Replicas: new(0)}}
 			f.settle()
 			f.pods = []Pod{successor}
+			interrupt(f)
 			f.answerClear("n0")
 			f.endJob("n0", "")
 			f.pods = c.after
 			f.annotate("n0", v1alpha1.AnnotationMaintenanceStatus, nodestate.Answer{RequestID: markPrefix, State: nodestate.Returned})
-			f.requireResult(c.failure)
+			f.requireResult(failure)
+		}
+		t.Run(name, func(t *testing.T) { play(t, func(*fixture) {}, c.failure) })
+		// A resumed run knows only where a task's pods were, so it waits for any other workload of a lower priority.
+		ofResumed := map[string]string{"lost on another node": "shop/batch has 0 of 1 Ready pods"}
+		t.Run(name+", resumed", func(t *testing.T) {
+			play(t, func(f *fixture) { f.resumeWith(Request{}) }, cmp.Or(ofResumed[name], c.failure))
 		})
 	}
 }

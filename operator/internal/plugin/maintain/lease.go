@@ -3,7 +3,6 @@ package maintain
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -30,21 +29,6 @@ const leasePrefix = "assent-maintain-"
 
 var errLeaseLost = errors.New("this run has lost its Lease, and starts nothing more")
 
-// leaseContent is the annotation assent.dev/maintain of a Lease.
-type leaseContent struct {
-	Selector string   `json:"selector"`
-	Names    []string `json:"names,omitempty"`
-	// State is nil until the upgrade has begun.
-	State *upgrade.State `json:"state,omitempty"`
-}
-
-func contentOf(l *coordinationv1.Lease) (content leaseContent, err error) {
-	if err := json.Unmarshal([]byte(l.Annotations[v1alpha1.AnnotationMaintain]), &content); err != nil {
-		return content, fmt.Errorf("the Lease %s/%s cannot be read: %w; delete it to forget its upgrade", l.Namespace, l.Name, err)
-	}
-	return content, nil
-}
-
 func holderOf(l *coordinationv1.Lease) string { return ptr.Deref(l.Spec.HolderIdentity, "") }
 
 func digestOf(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
@@ -61,6 +45,8 @@ type lease struct {
 	mu      sync.Mutex
 	object  *coordinationv1.Lease
 	content leaseContent
+	// text is the encoded content, which a renewal writes again.
+	text string
 }
 
 // acquireLease creates or takes the selector's Lease. If the Lease has a holder, it waits for the expiry, and fails if the holder renews it.
@@ -128,13 +114,16 @@ func (l *lease) awaitExpiry(ctx context.Context, out *progress) (err error) {
 }
 
 // writeLease creates or updates the Lease. It fails with a conflict if the Lease has changed since it was last read or written.
-func (l *lease) writeLease(ctx context.Context, content leaseContent, holder string) error {
-	text, err := json.Marshal(content)
+func (l *lease) writeLease(ctx context.Context, content leaseContent, holder string) (err error) {
+	text := l.text
+	if text == "" || content.State != l.content.State {
+		text, err = content.encode()
+	}
 	if err != nil {
 		return err
 	}
 	next := l.object.DeepCopy()
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationMaintain, string(text))
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationMaintain, text)
 	next.Spec.HolderIdentity = &holder
 	next.Spec.RenewTime = ptr.To(metav1.NewMicroTime(l.Clock.Now()))
 	next.Spec.LeaseDurationSeconds = ptr.To(int32(ptr.Deref(content.State, upgrade.State{}).LeaseDuration().Seconds()))
@@ -146,6 +135,7 @@ func (l *lease) writeLease(ctx context.Context, content leaseContent, holder str
 	if err == nil {
 		l.object = next
 		l.content = content
+		l.text = text
 	}
 	return err
 }

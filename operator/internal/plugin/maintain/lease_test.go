@@ -2,7 +2,9 @@ package maintain
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -10,9 +12,11 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	clocktesting "k8s.io/utils/clock/testing"
@@ -60,6 +64,37 @@ type unreachableClient struct{ client.Client }
 
 func (unreachableClient) Update(context.Context, client.Object, ...client.UpdateOption) error {
 	return apierrors.NewServiceUnavailable("away")
+}
+
+func TestLeaseOfALargePool(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	var daemonSets []upgrade.DaemonSet
+	for i := range 12 {
+		daemonSets = append(daemonSets, upgrade.DaemonSet{Name: fmt.Sprint("DaemonSet kube-system/agent-", i), Placement: random.Uint32()})
+	}
+	for workloadsPerNode, fits := range map[int]bool{3: true, 20: false} {
+		var state upgrade.State
+		for i := range 2000 {
+			uid := fmt.Sprintf("%016x-%016x", random.Uint64(), random.Uint64())
+			m := upgrade.Member{Name: fmt.Sprintf("pool-db-%08x", random.Uint32()), UID: types.UID(uid), Stage: upgrade.Done, DaemonSets: daemonSets}
+			for range workloadsPerNode {
+				w := upgrade.Workload{APIVersion: "apps/v1", Kind: "Deployment", Namespace: fmt.Sprint("team-", random.IntN(500)), Name: fmt.Sprintf("app-%06x", random.IntN(1<<24))}
+				m.Moved = append(m.Moved, upgrade.MovedWorkload{Workload: w, Ready: 1 + i%5})
+			}
+			state.Members = append(state.Members, m)
+		}
+		u, l, _ := heldLease(t)
+		require.NoError(t, l.storeState(t.Context(), state))
+		t.Log(len(l.object.Annotations[v1alpha1.AnnotationMaintain]), "bytes")
+		require.NoError(t, apivalidation.ValidateAnnotationsSize(l.object.Annotations))
+		stored, err := u.readState(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, !fits, stored.LacksBaselines)
+		if !fits {
+			state = state.WithoutBaselines()
+		}
+		require.Equal(t, state, *stored)
+	}
 }
 
 func TestLease(t *testing.T) {

@@ -113,7 +113,7 @@ func (r *run) surveyCluster(ctx context.Context) (*upgrade.Survey, error) {
 		}
 	}
 	pods := upgrade.WithStoppedPods(upgrade.PodsOf(s.Pods), s.StatefulPods)
-	owners, err := r.readOwners(ctx, r.state.ShortWorkloads(pods, r.memory))
+	owners, err := r.readOwners(ctx, r.state.ShortWorkloads(pods))
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,8 @@ func (u *Upgrade) readOwner(ctx context.Context, w upgrade.Workload) (owner upgr
 	if apierrors.IsNotFound(err) && w.EndsByItself() {
 		return u.readDeletedTask(ctx, w)
 	}
-	if apierrors.IsNotFound(err) || object.GetDeletionTimestamp() != nil {
+	// A time to live deletes a failed task too, so a task's status counts for as long as it exists.
+	if apierrors.IsNotFound(err) || (object.GetDeletionTimestamp() != nil && !w.EndsByItself()) {
 		return upgrade.Owner{Replicas: new(0)}, nil
 	}
 	if err != nil {
@@ -118,14 +119,24 @@ func (u *Upgrade) readOrphanedReplicaSets(ctx context.Context, w upgrade.Workloa
 	return owner, nil
 }
 
-// readDeletedTask reads how a task has ended that a time to live may have deleted. Its events outlast it, and Kubernetes' Job controller
-// reports a failure by a warning (recordJobFinished).
+// readDeletedTask reads how a task has ended that a time to live may have deleted. Its events outlast it, by default for an hour.
+// Without one that reports its success, the task may have failed.
 func (u *Upgrade) readDeletedTask(ctx context.Context, w upgrade.Workload) (upgrade.Owner, error) {
 	last, err := u.lastEvent(ctx, w.Namespace, client.MatchingFields{"involvedObject.kind": w.Kind, "involvedObject.name": w.Name})
-	if last.Type == corev1.EventTypeWarning {
-		return upgrade.Owner{Error: "it is deleted, after the event: " + last.Message}, err
+	switch {
+	case reportsSuccess(last):
+		return upgrade.Owner{Replicas: new(0)}, nil
+	case last.Type == corev1.EventTypeWarning:
+		return upgrade.Owner{Error: "it is deleted, after the event: " + last.Message}, nil
 	}
-	return upgrade.Owner{Replicas: new(0)}, err
+	return upgrade.Owner{Error: "it is deleted, and no event shows that it has succeeded"}, err
+}
+
+// reportsSuccess knows the reason Completed of Kubernetes' Job controller (recordJobFinished), and reasons such as Tekton's Succeeded
+// and Argo's WorkflowSucceeded.
+func reportsSuccess(event corev1.Event) bool {
+	reason := strings.TrimPrefix(event.Reason, event.InvolvedObject.Kind)
+	return reason == "Completed" || reason == "Succeeded"
 }
 
 // groupsWithPhases are the API groups in which the phase Succeeded means that the work is done. KubeVirt gives it to a VM that was shut down.
@@ -167,13 +178,22 @@ func (f ownerFields) podsOfJob() int {
 	return parallelism
 }
 
-// lastEvent returns the latest of the selected events, or an empty one. Within one second, a warning counts as the latest.
+// lastEvent returns the latest of the selected events, or an empty one. Within one second, a success counts as the latest, and then a warning.
 func (u *Upgrade) lastEvent(ctx context.Context, namespace string, selector client.MatchingFields) (corev1.Event, error) {
 	events := &corev1.EventList{}
 	if err := u.Client.List(ctx, events, client.InNamespace(namespace), selector); err != nil || len(events.Items) == 0 {
 		return corev1.Event{}, err
 	}
+	rankOf := func(event corev1.Event) int {
+		switch {
+		case reportsSuccess(event):
+			return 2
+		case event.Type == corev1.EventTypeWarning:
+			return 1
+		}
+		return 0
+	}
 	return slices.MaxFunc(events.Items, func(a, b corev1.Event) int {
-		return cmp.Or(a.LastTimestamp.Compare(b.LastTimestamp.Time), strings.Compare(a.Type, b.Type))
+		return cmp.Or(a.LastTimestamp.Compare(b.LastTimestamp.Time), rankOf(a)-rankOf(b))
 	}), nil
 }

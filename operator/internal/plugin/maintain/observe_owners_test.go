@@ -24,15 +24,26 @@ func TestReadOwners(t *testing.T) {
 	job := func(status batchv1.JobStatus) []client.Object {
 		return []client.Object{&batchv1.Job{ObjectMeta: named, Spec: batchv1.JobSpec{Parallelism: new(int32(3)), Completions: new(int32(5))}, Status: status}}
 	}
-	ofDeletedJob := func(kinds ...string) (events []client.Object) {
-		for i, kind := range kinds {
-			events = append(events, &corev1.Event{
+	ofDeletedJob := func(reasons ...string) (events []client.Object) {
+		for i, reason := range reasons {
+			event := &corev1.Event{
 				ObjectMeta: inShop(fmt.Sprint("event", i)), InvolvedObject: corev1.ObjectReference{Kind: "Job", Name: "web"},
-				Type: kind, Message: kind, LastTimestamp: metav1.Unix(int64(i+1), 0),
-			})
+				Type: corev1.EventTypeNormal, Reason: reason, Message: reason, LastTimestamp: metav1.Unix(int64(i+1), 0),
+			}
+			if reason == "Failed" {
+				event.Type = corev1.EventTypeWarning
+			}
+			events = append(events, event)
 		}
 		return events
 	}
+	withinASecond := ofDeletedJob("Completed", "SuccessfulCreate")
+	withinASecond[1].(*corev1.Event).LastTimestamp = metav1.Unix(1, 0)
+	failed := batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobFailed, Status: corev1.ConditionTrue, Message: "backoff"}}}
+	expired := job(failed)
+	expired[0].SetFinalizers([]string{metav1.FinalizerDeleteDependents})
+	expired[0].SetDeletionTimestamp(new(metav1.Now()))
+	unproven := upgrade.Owner{Error: "it is deleted, and no event shows that it has succeeded"}
 	for name, c := range map[string]struct {
 		apiVersion, kind string
 		objects          []client.Object
@@ -49,14 +60,17 @@ func TestReadOwners(t *testing.T) {
 		"replicas of unknown meaning": {"example.com/v1", "Shards", []client.Object{&unstructured.Unstructured{Object: map[string]any{
 			"apiVersion": "example.com/v1", "kind": "Shards", "metadata": map[string]any{"namespace": "shop", "name": "web"}, "spec": map[string]any{"replicas": int64(1)},
 		}}}, upgrade.Owner{}},
-		"a deleted owner":               {"apps/v1", "Deployment", nil, upgrade.Owner{Replicas: new(0)}},
-		"a deleted Job that has failed": {"batch/v1", "Job", ofDeletedJob(corev1.EventTypeNormal, corev1.EventTypeWarning), upgrade.Owner{Error: "it is deleted, after the event: Warning"}},
-		"a deleted Job that has ended":  {"batch/v1", "Job", ofDeletedJob(corev1.EventTypeWarning, corev1.EventTypeNormal), upgrade.Owner{Replicas: new(0)}},
-		"a Job near its end":            {"batch/v1", "Job", job(batchv1.JobStatus{Succeeded: 4}), upgrade.Owner{Replicas: new(1)}},
+		"a deleted owner":                     {"apps/v1", "Deployment", nil, upgrade.Owner{Replicas: new(0)}},
+		"a deleted Job that has failed":       {"batch/v1", "Job", ofDeletedJob("Completed", "Failed"), upgrade.Owner{Error: "it is deleted, after the event: Failed"}},
+		"a deleted Job that has ended":        {"batch/v1", "Job", ofDeletedJob("Failed", "Completed"), upgrade.Owner{Replicas: new(0)}},
+		"a deleted Job that was quick":        {"batch/v1", "Job", withinASecond, upgrade.Owner{Replicas: new(0)}},
+		"a deleted Job without events":        {"batch/v1", "Job", nil, unproven},
+		"a Job that was deleted while it ran": {"batch/v1", "Job", ofDeletedJob("Completed", "SuccessfulCreate"), unproven},
+		"a failed Job that is being deleted":  {"batch/v1", "Job", expired, upgrade.Owner{Error: "the Job has failed: backoff"}},
+		"a Job near its end":                  {"batch/v1", "Job", job(batchv1.JobStatus{Succeeded: 4}), upgrade.Owner{Replicas: new(1)}},
 		"a Job that is complete": {"batch/v1", "Job", job(batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobComplete, Status: corev1.ConditionTrue}}}),
 			upgrade.Owner{Replicas: new(0)}},
-		"a Job that has failed": {"batch/v1", "Job", job(batchv1.JobStatus{Conditions: []batchv1.JobCondition{{Type: batchv1.JobFailed, Status: corev1.ConditionTrue, Message: "backoff"}}}),
-			upgrade.Owner{Error: "the Job has failed: backoff"}},
+		"a Job that has failed": {"batch/v1", "Job", job(failed), upgrade.Owner{Error: "the Job has failed: backoff"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			u := &Upgrade{Client: fake.NewClientBuilder().WithObjects(c.objects...).

@@ -131,5 +131,8 @@ func (p *progress) reportResult(result upgrade.Result) {
 	if result.Finished {
 		text = "The upgrade has ended."
 	}
+	if len(result.Short) > 0 {
+		text += " Still to check: " + strings.Join(result.Short, "; ")
+	}
 	p.reportEvent(upgrade.Event{Kind: eventEnded, Text: text})
 }

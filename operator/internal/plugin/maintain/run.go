@@ -44,7 +44,7 @@ type run struct {
 	order *turn.Order
 }
 
-// Run upgrades the nodes. It reports whether all of them are upgraded, and prints the reason for each other one.
+// Run upgrades the nodes. It reports whether all of them are upgraded and all moved workloads are whole, and prints what is not.
 func (u *Upgrade) Run(ctx context.Context) (complete bool, err error) {
 	r := &run{Upgrade: u, progress: newProgress(u), jobs: map[types.UID]*job{}, wakeUp: make(chan struct{}, 1)}
 	r.lease, err = u.acquireLease(ctx, r.progress)
@@ -62,7 +62,7 @@ func (u *Upgrade) Run(ctx context.Context) (complete bool, err error) {
 	for _, failure := range result.Failures {
 		err = errors.Join(err, errors.New(failure))
 	}
-	return err == nil && len(result.LeftOut) == 0, errors.Join(err, r.lease.releaseLease(ctx, result.Finished))
+	return err == nil && len(result.LeftOut) == 0 && len(result.Short) == 0, errors.Join(err, r.lease.releaseLease(ctx, result.Finished))
 }
 
 // removeNotices cleans the nodes that are still pending when the run ends. If that fails, the operator does it.
