@@ -34,14 +34,16 @@ type checker struct {
 	server client.Client
 	// deadline is 0 if the drain has none.
 	deadline time.Duration
+	// guardsLastPods is true in a run. That risks no workload's last pod on the hope that admission repairs its successor.
+	guardsLastPods bool
 	// refusedVerbs has each resource and namespace for which the user may not make a dry run.
 	refusedVerbs sync.Map
 	// rules is the cache of admissionRules.
 	rules *admissionRules
 	// found is the cache of findEligible.
 	found map[nodeSearch]*corev1.Node
-	// failedPulls is the cache of failedPullOf.
-	failedPulls map[string]*resident
+	// failedPulls is the cache of failedPullsFrom.
+	failedPulls map[string][]failedPull
 }
 
 // replicaGroup is pods whose successors come from one template.
@@ -87,6 +89,7 @@ func (c *checker) checkNodes(ctx context.Context, nodes []string) ([]finding, er
 	findings := slices.Concat(c.checkCordons(ctx, nodes), c.checkEvictions(ctx, leaving), c.checkTerminations(leaving), c.checkDeletions(ctx, leaving))
 	findings = append(findings, c.checkSuccessors(ctx, leaving)...)
 	findings = append(findings, c.checkWebhookServers(ctx, nodes)...)
+	findings = append(findings, c.checkAssent(ctx)...)
 	findings = append(findings, c.checkLosses(ctx, leaving, len(nodes))...)
 	findings = append(findings, c.checkDaemons(ctx, nodes)...)
 	return append(findings, c.objects.gapFindings()...), c.objects.err
@@ -124,7 +127,8 @@ func (c *checker) checkSuccessors(ctx context.Context, pods []*resident) (findin
 		findings = append(findings, findingsFor(g.pods, ofAll...)...)
 		findings = append(findings, c.checkOwnWebhooks(ctx, g)...)
 		for _, r := range g.pods {
-			ofOne := slices.Concat(c.checkFields(g, r), c.checkLabels(g, r), c.checkFit(r), c.checkNewName(r), c.checkAffinity(r), c.checkVolumes(ctx, g, r), c.checkPlatform(r))
+			unfit := c.unlessMutated(ctx, g, c.checkFit(r))
+			ofOne := slices.Concat(c.checkFields(g, r), c.checkLabels(g, r), unfit, c.checkNewName(r), c.checkAffinity(r), c.checkVolumes(ctx, g, r), c.checkPlatform(r))
 			findings = append(findings, findingsFor([]*resident{r}, ofOne...)...)
 		}
 	}

@@ -42,6 +42,8 @@ type admissionRule struct {
 // admissionRules are all of a cluster's rules but Assent's own, whose verdicts the policies give.
 type admissionRules struct {
 	all []admissionRule
+	// ofAssent are the Services of Assent's own webhooks.
+	ofAssent []*admissionv1.ServiceReference
 	// unread are the kinds that the user may not list.
 	unread []string
 }
@@ -102,6 +104,9 @@ func (c *checker) admissionRules(ctx context.Context) *admissionRules {
 
 func (a *admissionRules) addWebhook(w admissionv1.ValidatingWebhook, mutates bool) {
 	if strings.HasSuffix(w.Name, ".assent.dev") {
+		if w.ClientConfig.Service != nil {
+			a.ofAssent = append(a.ofAssent, w.ClientConfig.Service)
+		}
 		return
 	}
 	rule := admissionRule{

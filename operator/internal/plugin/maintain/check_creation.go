@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,15 +58,20 @@ func (c *checker) checkCreation(ctx context.Context, g *replicaGroup, answer err
 	step := "the successors of " + ownerOf(g.pods[0])
 	switch {
 	case errors.Is(answer, errNotTried):
-		untried := c.untriedRules(ctx, creationOf(g.successor), step)
-		return slices.Concat(untried, c.checkPodSecurity(ctx, g), c.checkLimits(ctx, g), c.checkReferences(ctx, g, admissionReferences(g.successor)))
+		refusals := slices.Concat(c.checkPodSecurity(ctx, g), c.checkLimits(ctx, g), c.checkReferences(ctx, g, admissionReferences(g.successor)))
+		return append(c.untriedRules(ctx, creationOf(g.successor), step), c.unlessMutated(ctx, g, refusals)...)
 	case apierrors.HasStatusCause(answer, corev1.NamespaceTerminatingCause):
 		return nil // nobody wants the pods of a deleted namespace
 	case answer == nil, apierrors.IsAlreadyExists(answer): // the name is checked after admission
-		return append(c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g)...)
+		findings := append(c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g)...)
+		if len(growthOf(g.pods[0], g.successor)) > 0 { // the dry run has tried only one of the larger pods
+			findings = append(findings, c.checkLimits(ctx, g)...)
+		}
+		return findings
 	case apierrors.IsForbidden(answer) && c.namesResourceQuota(ctx, g.successor.Namespace, answer):
 		// Quotas come last in admission, and the dry run has counted the old pod too.
-		return slices.Concat(c.checkLimits(ctx, g), c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g))
+		refusals := c.unlessMutated(ctx, g, c.checkLimits(ctx, g))
+		return slices.Concat(refusals, c.rulesAboutUser(ctx, creationOf(g.successor), step), c.checkMutations(ctx, g))
 	}
 	f := refusedSuccessor(g, answer.Error())
 	isByRule := kube.RefusedByAdmission(answer) || apierrors.IsInvalid(answer)
@@ -101,6 +107,18 @@ func (c *checker) checkMutations(ctx context.Context, g *replicaGroup) []finding
 		return nil
 	}
 	return []finding{unknownFinding("The %s may change the successors of %s, and no dry run has shown how. Try it with one pod.", rules[at].name, ownerOf(g.pods[0]))}
+}
+
+// unlessMutated makes the findings unknown if they are about a successor that admission may still change, as by adding requests.
+func (c *checker) unlessMutated(ctx context.Context, g *replicaGroup, findings []finding) []finding {
+	if g.isAdmitted || c.guardsLastPods || len(findings) == 0 {
+		return findings
+	}
+	mayMutate := slices.ContainsFunc(c.admissionRules(ctx).unread, func(kind string) bool { return strings.HasPrefix(kind, "Mutating") })
+	if mayMutate || slices.ContainsFunc(c.rulesFor(ctx, creationOf(g.successor)), func(rule admissionRule) bool { return rule.mutates }) {
+		return allAsUnknown(findings)
+	}
+	return findings
 }
 
 // admissionReferences returns the objects without which admission refuses the pod.
@@ -150,7 +168,10 @@ func (c *checker) checkLimits(ctx context.Context, g *replicaGroup) (findings []
 	}
 	for _, o := range quotas.byNamespace[namespace] {
 		quota := o.(*corev1.ResourceQuota)
-		why := quotaRefusal(quota, g.pods[0], pod)
+		why := ""
+		for _, old := range g.pods {
+			why = cmp.Or(why, chargeQuota(quota, old, pod))
+		}
 		switch {
 		case why == "":
 		case len(quota.Spec.Scopes) > 0 || quota.Spec.ScopeSelector != nil:
@@ -246,8 +267,22 @@ var mandatoryUnderQuota = []corev1.ResourceName{
 	corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceRequestsCPU, corev1.ResourceRequestsMemory, corev1.ResourceLimitsCPU, corev1.ResourceLimitsMemory,
 }
 
-// quotaRefusal returns why the quota refuses the successor once the old pod is gone, or "".
-func quotaRefusal(quota *corev1.ResourceQuota, old *resident, successor *corev1.Pod) string {
+// growthOf returns how much more of a quota the successor needs than the old pod.
+func growthOf(old *resident, successor *corev1.Pod) corev1.ResourceList {
+	growth := quotaUsage(totalsOf(successor))
+	freed := quotaUsage(totalsOf(old.Pod))
+	for name, amount := range growth {
+		amount = amount.DeepCopy() // two names share it
+		amount.Sub(freed[name])
+		growth[name] = amount
+	}
+	maps.DeleteFunc(growth, func(_ corev1.ResourceName, amount resource.Quantity) bool { return amount.Sign() <= 0 })
+	return growth
+}
+
+// chargeQuota returns why the quota refuses the successor once the old pod is gone, or "". If it does not, it adds the successor's
+// growth to the quota's usage, for the pods that move later.
+func chargeQuota(quota *corev1.ResourceQuota, old *resident, successor *corev1.Pod) string {
 	freed := quotaUsage(totalsOf(old.Pod))
 	needed := quotaUsage(totalsOf(successor))
 	for _, name := range slices.Sorted(maps.Keys(quota.Status.Hard)) {
@@ -270,6 +305,12 @@ func quotaRefusal(quota *corev1.ResourceQuota, old *resident, successor *corev1.
 		}
 		if hard := quota.Status.Hard[name]; used.Cmp(hard) > 0 {
 			return fmt.Sprintf("ResourceQuota %s allows %s of %s, and %s would be used", quota.Name, &hard, name, &used)
+		}
+	}
+	for name, more := range growthOf(old, successor) {
+		if used, isLimited := quota.Status.Used[name]; isLimited {
+			used.Add(more)
+			quota.Status.Used[name] = used
 		}
 	}
 	return ""

@@ -42,5 +42,5 @@ func (c *checker) checkDaemonSet(ctx context.Context, pods []*resident) (finding
 		g.isFromTemplate = true
 		findings = c.checkCreation(ctx, g, c.tryCreation(ctx, g))
 	}
-	return append(findings, c.checkReferences(ctx, g, kubeletReferences(g.successor))...)
+	return slices.Concat(findings, c.checkReferences(ctx, g, kubeletReferences(g.successor)), c.checkImages(ctx, g))
 }

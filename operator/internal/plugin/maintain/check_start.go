@@ -103,7 +103,7 @@ func (c *checker) checkPlatform(r *resident) []finding {
 
 // startFailureOf returns why the kubelet cannot start one of the pod's containers, or "".
 func startFailureOf(pod *corev1.Pod) string {
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+	for _, status := range statusesOf(pod) {
 		if waiting := status.State.Waiting; waiting != nil && waiting.Reason != "ContainerCreating" && waiting.Reason != "PodInitializing" {
 			return waiting.Reason
 		}
@@ -114,27 +114,6 @@ func startFailureOf(pod *corev1.Pod) string {
 // neverStarts reports whether the pod is stuck before its start. The run does not wait for the successor of such a pod.
 func (c *checker) neverStarts(r *resident) bool {
 	return r.member == nil && r.Status.Phase == corev1.PodPending && (startFailureOf(r.Pod) != "" || c.isUnhealthy(r.Pod))
-}
-
-// failedPullOf returns a pod of any workload that cannot pull the image, or nil. A running pod may have it only from its node's cache.
-func (c *checker) failedPullOf(image string) *resident {
-	if c.failedPulls != nil {
-		return c.failedPulls[image]
-	}
-	c.failedPulls = map[string]*resident{}
-	for _, r := range c.residents {
-		for _, status := range slices.Concat(r.Status.InitContainerStatuses, r.Status.ContainerStatuses) {
-			if waiting := status.State.Waiting; waiting == nil || (waiting.Reason != "ErrImagePull" && waiting.Reason != "ImagePullBackOff") {
-				continue
-			}
-			for _, container := range containersOf(r.Pod) {
-				if container.Name == status.Name {
-					c.failedPulls[container.Image] = r
-				}
-			}
-		}
-	}
-	return c.failedPulls[image]
 }
 
 // checkSiblings returns a finding if a pod of the group's workload does not start, since a Ready pod's successor may fail alike.
@@ -156,26 +135,13 @@ func (c *checker) checkSiblings(g *replicaGroup) []finding {
 
 // checkStart returns why the kubelet may not start the successor.
 func (c *checker) checkStart(ctx context.Context, g *replicaGroup) []finding {
-	findings := append(c.checkReferences(ctx, g, kubeletReferences(g.successor)), c.checkSiblings(g)...)
-	for _, secret := range g.successor.Spec.ImagePullSecrets {
-		ref := reference{kind: corev1.SchemeGroupVersion.WithKind("Secret"), namespace: g.successor.Namespace, name: secret.Name}
-		if _, isMissing := c.missingPartOf(ctx, ref); isMissing {
-			findings = append(findings, unknownFinding("The successors of %s may not pull their images, because Secret %s does not exist. Create it again, or remove it from imagePullSecrets.",
-				ownerOf(g.pods[0]), secret.Name))
-		}
-	}
+	findings := slices.Concat(c.checkReferences(ctx, g, kubeletReferences(g.successor)), c.checkSiblings(g), c.checkImages(ctx, g))
 	first := g.pods[0]
 	for _, container := range containersOf(g.successor) {
 		runsIt := func(r *resident) bool {
 			return podstate.Ready(r.Pod) && slices.ContainsFunc(containersOf(r.Pod), func(ran *corev1.Container) bool { return startsAlike(container, ran) })
 		}
-		switch other := c.failedPullOf(container.Image); {
-		case other != nil && other.workloadID() != first.workloadID():
-			findings = append(findings, unknownFinding("Pod %s cannot pull the image %s, and the successors of %s may not either. Check that the registry still has it.",
-				nameOf(other), container.Image, ownerOf(first)))
-		case container.ImagePullPolicy == corev1.PullNever && !c.allNodesList(first, container.Image):
-			findings = append(findings, unknownFinding("%s never pulls the image %s, and some nodes do not list it. Check that each node has it.", ownerOf(first), container.Image))
-		case first.hasNewTemplate && !slices.ContainsFunc(c.byWorkload[first.workloadID()], runsIt):
+		if first.hasNewTemplate && !slices.ContainsFunc(c.byWorkload[first.workloadID()], runsIt) {
 			findings = append(findings, unknownFinding("The drain updates %s to a container with the image %s that none of its pods has run in that form. Try it with one pod.", ownerOf(first), container.Image))
 		}
 	}
@@ -188,17 +154,6 @@ func startsAlike(next, ran *corev1.Container) bool {
 	compared.Resources = corev1.ResourceRequirements{}
 	compared.VolumeMounts = nil
 	return equality.Semantic.DeepDerivative(compared, *ran)
-}
-
-// allNodesList reports whether each node that may get the pod's successor has the image in its status. That has full names.
-func (c *checker) allNodesList(r *resident, image string) bool {
-	c.computeConstraints(r)
-	isImage := func(listed corev1.ContainerImage) bool {
-		return slices.ContainsFunc(listed.Names, func(name string) bool {
-			return strings.HasSuffix("/"+name, "/"+image) || strings.HasSuffix("/"+name, "/"+image+":latest")
-		})
-	}
-	return !slices.ContainsFunc(r.eligible, func(n *corev1.Node) bool { return !slices.ContainsFunc(n.Status.Images, isImage) })
 }
 
 // reference is an object that a pod needs.

@@ -182,17 +182,40 @@ func TestCheckCreation(t *testing.T) {
 			c.addQuota("pods", hard, "3")
 		}
 	}
+	// growing gives two pods a template with 2 CPUs each, where they have 1.
+	growing := func(hard string, creation error) func(*checked) {
+		return func(c *checked) {
+			c.addPods("web", 1, "a1")[0].Name = "web-1"
+			c.pod = &c.Pods[0]
+			c.withNewTemplate(2)
+			c.Pods[1].OwnerReferences = c.pod.OwnerReferences
+			c.addQuota("requests.cpu", hard, "2")
+			c.creation = creation
+		}
+	}
 	enforce := func(level string) func(*checked) {
 		return func(c *checked) { c.namespace.Labels = map[string]string{"pod-security.kubernetes.io/enforce": level} }
 	}
 	requireChecks(t, map[string]checkCase{
 		"a plain pod":   {func(*checked) {}, Ends, ""},
 		"a later quota": {func(c *checked) { c.addQuota("requests.memory", "1Gi", "0") }, Blocks, "requires requests.memory"},
+		"a later quota, and a mutating webhook": {func(c *checked) {
+			c.addQuota("requests.memory", "1Gi", "0")
+			webhooks := []admissionv1.MutatingWebhook{{Name: "a.example.com", Rules: []admissionv1.RuleWithOperations{creationsOf("pods")}}}
+			c.objects = append(c.objects, &admissionv1.MutatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: "defaults"}, Webhooks: webhooks})
+		}, Unknown, "requires requests.memory"},
+		"a later quota, and unread webhooks": {func(c *checked) {
+			c.addQuota("requests.memory", "1Gi", "0")
+			c.forbidden = "MutatingWebhookConfiguration"
+		}, Unknown, "requires requests.memory"},
 		"a quota with a scope": {func(c *checked) {
 			c.addQuota("memory", "1Gi", "0").Spec.Scopes = []corev1.ResourceQuotaScope{"Terminating"}
 		}, Unknown, "scope"},
-		"a quota that the pod fills": {overQuota("3"), Ends, ""},
-		"a quota that was lowered":   {overQuota("2"), Blocks, "allows 2 of pods"},
+		"a quota that the pod fills":        {overQuota("3"), Ends, ""},
+		"a quota that was lowered":          {overQuota("2"), Blocks, "allows 2 of pods"},
+		"a quota for all larger successors": {growing("4", nil), Ends, ""},
+		"a quota for one larger successor":  {growing("3", errNotTried), Blocks, "allows 3 of requests.cpu"},
+		"the same after a dry run":          {growing("3", nil), Blocks, "allows 3 of requests.cpu"},
 		"a quota of another kind": {func(c *checked) {
 			c.creation = apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("exceeded quota: team, requested: pods=1"))
 		}, Unknown, "exceeded quota: team"},
@@ -231,6 +254,29 @@ func TestCheckCreation(t *testing.T) {
 			c.addPods("web", 1, "b1")
 		}, Ends, ""},
 	})
+}
+
+func TestWebhookServersThatMayMeet(t *testing.T) {
+	apart := &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelHostname, LabelSelector: selectingApp("web")}}}
+	for name, test := range map[string]checkCase{
+		"free to move": {change: func(*checked) {}, want: Unknown},
+		"with a PDB":   {change: func(c *checked) { c.addPDB("web", 2, 1) }, want: Ends},
+		"kept apart": {change: func(c *checked) {
+			eachOf(c.Pods, func(pod *corev1.Pod) { pod.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: apart} })
+		}, want: Ends},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newChecked()
+			c.serveOwnWebhook()
+			c.addPods("web", 1, "b1")[0].Name = "web-1"
+			test.change(c)
+			u := &Upgrade{Client: c.client()}
+			u.DryRuns = u.Client
+			findings, err := u.newChecker(c.survey(t)).checkNodes(t.Context(), []string{"a1", "b1"})
+			require.NoError(t, err)
+			require.Equal(t, test.want, verdictOf(findings), findings)
+		})
+	}
 }
 
 func TestCheckEviction(t *testing.T) {
@@ -292,25 +338,50 @@ func TestCheckCordon(t *testing.T) {
 }
 
 func TestCheckStart(t *testing.T) {
-	loadedOn := func(nodes int) func(*checked) {
+	listOn := func(c *checked, nodes int) {
+		for i := range nodes {
+			c.Nodes[i].Status.Images = []corev1.ContainerImage{{Names: []string{"docker.io/shop/web:1"}}}
+		}
+	}
+	loadedOn := func(nodes int, policy corev1.PullPolicy, replaces bool) func(*checked) {
 		return func(c *checked) {
+			c.replaces = replaces
 			c.pod.Spec.Containers[0].Image = "shop/web:1"
-			c.pod.Spec.Containers[0].ImagePullPolicy = corev1.PullNever
-			for i := range nodes {
-				c.Nodes[i].Status.Images = []corev1.ContainerImage{{Names: []string{"docker.io/shop/web:1"}}}
-			}
+			c.pod.Spec.Containers[0].ImagePullPolicy = policy
+			c.pod.Status.ContainerStatuses = []corev1.ContainerStatus{{ImageID: "sha256:0a"}}
+			listOn(c, nodes)
 		}
 	}
 	failToStart := func(pod *corev1.Pod, reason string) {
 		waiting := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}
 		pod.Status = corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: []corev1.ContainerStatus{{State: waiting}}}
 	}
-	failingPull := func(image string) func(*checked) {
+	failingPull := func(image, message string, changes ...func(*checked)) func(*checked) {
 		return func(c *checked) {
 			c.pod.Spec.Containers[0].Image = "web:1"
 			other := &c.addPods("other", 1, "b1")[0]
 			other.Spec.Containers[0].Image = image
 			failToStart(other, "ImagePullBackOff")
+			other.Status.ContainerStatuses[0].State.Waiting.Message = message
+			c.pod = &c.Pods[0]
+			for _, change := range changes {
+				change(c)
+			}
+		}
+	}
+	cached := func(c *checked) { listOn(c, 2) }
+	always := func(c *checked) { c.pod.Spec.Containers[0].ImagePullPolicy = corev1.PullAlways }
+	ofDaemonSet := func(c *checked) { c.pod.OwnerReferences[0].Kind = "DaemonSet" }
+	oneLogin := func(c *checked) {
+		c.useSecret("login")
+		eachOf(c.Pods, func(pod *corev1.Pod) { pod.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "login"}} })
+	}
+	// ofAccount gives the pod a pull secret that its template lacks.
+	ofAccount := func(creation error) func(*checked) {
+		return func(c *checked) {
+			c.withNewTemplate(1)
+			c.pod.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "old"}}
+			c.creation = creation
 		}
 	}
 	selecting := func(key, value string, replaces bool) func(*checked) {
@@ -331,16 +402,29 @@ func TestCheckStart(t *testing.T) {
 			c.useConfigMap("host")
 			failToStart(c.pod, "CreateContainerConfigError")
 		}, Ends, ""},
-		"an image that another pod cannot pull": {failingPull("web:1"), Unknown, "shop/other-0 cannot pull"},
-		"another image that cannot be pulled":   {failingPull("web:2"), Ends, ""},
+		"an image that another pod cannot pull": {failingPull("web:1", ""), Unknown, "shop/other-0 cannot pull"},
+		"another image that cannot be pulled":   {failingPull("web:2", "not found"), Ends, ""},
+		"a failed pull, and a cache":            {failingPull("web:1", "", cached), Ends, ""},
+		"a failed pull, and Always":             {failingPull("web:1", "", cached, always), Unknown, "cannot pull"},
+		"a failed pull, and a DaemonSet":        {failingPull("web:1", "", ofDaemonSet), Ends, ""},
+		"a DaemonSet that always pulls":         {failingPull("web:1", "", ofDaemonSet, always), Unknown, "cannot pull"},
+		"a registry's rate limit":               {failingPull("docker.io/team/db", "429 Too Many Requests"), Unknown, "cannot pull"},
+		"another registry's rate limit":         {failingPull("quay.io/db", "429 Too Many Requests"), Ends, ""},
+		"an expired login":                      {failingPull("db", "401 Unauthorized", oneLogin), Unknown, "cannot pull"},
+		"another pod without a login":           {failingPull("db", "401 Unauthorized"), Ends, ""},
+		"an account's deleted pull secret":      {ofAccount(errNotTried), Unknown, "pull Secret old does not exist"},
+		"an account that lost its pull secret":  {ofAccount(nil), Unknown, "get no imagePullSecrets"},
 		"a host's name":                         {selecting(corev1.LabelHostname, "a1", false), Ends, ""},
 		"the name of a replaced host":           {selecting(corev1.LabelHostname, "a1", true), Unknown, "by name"},
 		"the zone of a replaced host":           {selecting(corev1.LabelTopologyZone, "a", true), Ends, ""},
 		"an affinity to other pods":             {beside("cache"), Ends, ""},
 		"an affinity to itself":                 {beside("web"), Ends, ""},
 		"an affinity to deleted pods":           {beside("gone"), Blocks, "affinity selects no pod"},
-		"an image that each node has":           {loadedOn(2), Ends, ""},
-		"an image that one node has":            {loadedOn(1), Unknown, "never pulls"},
+		"an image that each node has":           {loadedOn(2, corev1.PullNever, false), Ends, ""},
+		"an image that one node has":            {loadedOn(1, corev1.PullNever, false), Unknown, "imagePullPolicy is Never"},
+		"an image that new nodes lack":          {loadedOn(2, corev1.PullNever, true), Unknown, "imagePullPolicy is Never"},
+		"an image built on each node":           {loadedOn(2, corev1.PullIfNotPresent, false), Ends, ""},
+		"an image built on one node":            {loadedOn(1, corev1.PullIfNotPresent, false), Unknown, "no registry's digest"},
 		"a ConfigMap":                           {func(c *checked) { c.useConfigMap("port") }, Ends, ""},
 		"a deleted key":                         {func(c *checked) { c.useConfigMap("host") }, Blocks, "the key host of ConfigMap settings"},
 		"a Secret":                              {func(c *checked) { c.useSecret("login") }, Ends, ""},
@@ -395,6 +479,7 @@ func TestLastPodObstacles(t *testing.T) {
 	for others, want := range map[string]int{"": 1, "b1": 0} {
 		c := newChecked()
 		c.addQuota("requests.memory", "1Gi", "0")
+		c.forbidden = "MutatingWebhookConfiguration"
 		c.addPods("web", 1, others)
 		u := &Upgrade{Client: c.client(), lastSurvey: c.survey(t)}
 		obstacles, err := u.lastPodObstacles(t.Context(), "a1", nil)

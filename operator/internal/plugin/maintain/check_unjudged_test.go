@@ -243,7 +243,16 @@ func TestCheckWebhookServers(t *testing.T) {
 			serve(c, "rules", node, covered)
 		}
 	}
+	assent := func(change func(*corev1.Pod)) func(*checked) {
+		return func(c *checked) {
+			serve(c, "operator", "b1", "db")
+			c.objects[1].(*admissionv1.ValidatingWebhookConfiguration).Webhooks[0].Name = "pods.assent.dev"
+			change(&c.Pods[1])
+		}
+	}
 	requireChecks(t, map[string]checkCase{
+		"Assent runs":              {assent(func(*corev1.Pod) {}), Ends, ""},
+		"Assent is down":           {assent(makeUnready), Unknown, "Assent's Service shop/operator"},
 		"two that need each other": {pair("a1", "mesh"), Unknown, "may not come back"},
 		"on two nodes":             {pair("b1", "mesh"), Ends, ""},
 		"one that needs the other": {pair("a1", "web"), Ends, ""},

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/model/pdb"
 	"assent.dev/assent/operator/internal/model/podstate"
 )
@@ -51,6 +52,16 @@ func (c *checker) checkWebhookServers(ctx context.Context, nodes []string) (find
 	return findings
 }
 
+// checkAssent returns a finding if Assent is installed and does not run. The run waits for the operator's answer on each node, even an empty one.
+func (c *checker) checkAssent(ctx context.Context) []finding {
+	for _, service := range c.admissionRules(ctx).ofAssent {
+		if len(c.serversOf(ctx, service)) == 0 {
+			return []finding{unknownFinding("No Ready pod of Assent's Service %s/%s is seen, and the run waits for Assent on each node. Check that it runs.", service.Namespace, service.Name)}
+		}
+	}
+	return nil
+}
+
 // concernsPods reports whether the rule covers a request by which some pod leaves or comes back.
 func (a admissionRule) concernsPods() bool {
 	const anyNamespace = "any"
@@ -60,7 +71,7 @@ func (a admissionRule) concernsPods() bool {
 		})
 }
 
-// checkOwnWebhooks returns a finding if the group serves a webhook that has to admit its successors, and one drain evicts all its servers.
+// checkOwnWebhooks returns a finding if the group serves a webhook that has to admit its successors, and one drain may evict all its servers.
 // No dry run shows that, since the webhook still answers.
 func (c *checker) checkOwnWebhooks(ctx context.Context, g *replicaGroup) (findings []finding) {
 	c.noteUnreadRules(ctx)
@@ -73,8 +84,14 @@ func (c *checker) checkOwnWebhooks(ctx context.Context, g *replicaGroup) (findin
 			continue
 		}
 		servers := c.serversOf(ctx, rule.needs)
-		isElsewhere := func(r *resident) bool { return r.node != servers[0].node || !slices.Contains(g.pods, r) }
-		if len(servers) == 0 || slices.ContainsFunc(servers, isElsewhere) {
+		if len(servers) == 0 || slices.ContainsFunc(servers, func(r *resident) bool { return !slices.Contains(g.pods, r) }) {
+			continue
+		}
+		if other := slices.IndexFunc(servers, func(r *resident) bool { return r.node != servers[0].node }); other >= 0 {
+			if nodefit.CanShare(c.byName[servers[0].node], servers[0].Pod, servers[other].Pod) {
+				f := unknownFinding("The %s has to admit the successors of its own %s, which may move to one node and be evicted together. Give them a PDB.", rule.name, listPods(servers))
+				findings = append(findings, findingsFor(servers, f)...)
+			}
 			continue
 		}
 		f := blockingFinding("Only %s serves the %s, which has to admit the successor. After the drain of node %s, it refuses every pod that it covers. "+

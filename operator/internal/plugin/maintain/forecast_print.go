@@ -22,8 +22,8 @@ type severity struct {
 
 var severities = []severity{{Blocks, "", 5}, {Unknown, "Unknown: ", 2}, {Ends, "Note: ", 2}}
 
-// summaryLines is what a screen of 24 lines leaves beside the verdict, the time and the prompt.
-const summaryLines = 20
+// summaryLines is what a screen of 24 lines leaves beside the verdict, the time, two remarks and the prompt.
+const summaryLines = 19
 
 // ownedFindings are the findings of one cause for the same owners. The first one speaks for all.
 type ownedFindings struct {
@@ -36,6 +36,9 @@ func (u *Upgrade) printForecast(f forecast, t Times) error {
 		return json.NewEncoder(u.Out).Encode(f)
 	}
 	fmt.Fprintln(u.Out, f.headline())
+	if f.Verdict == Ends {
+		fmt.Fprintln(u.Out, "No forecast can show that a registry still has each image, that a restarted pod becomes Ready, or that a node comes back.")
+	}
 	if f.Resumed {
 		fmt.Fprintln(u.Out, "An upgrade has begun. Only the nodes that are left count.")
 	}

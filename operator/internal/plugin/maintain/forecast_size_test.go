@@ -131,7 +131,7 @@ func TestForecastFitsOneScreen(t *testing.T) {
 }
 
 func TestForecastWithManyCauses(t *testing.T) {
-	for causes, says := range map[int]string{6: "cause 5", 18: "cause 17 Owner: 0, 1, 2 and 7 more", 40: "Further causes: 22 that block, 0 unknown, 0 notes."} {
+	for causes, says := range map[int]string{6: "cause 5", 17: "cause 16 Owner: 0, 1, 2 and 7 more", 40: "Further causes: 23 that block, 0 unknown, 0 notes."} {
 		f := forecast{Findings: []finding{noteFinding(onlyCopyText, "a1", "PVC shop/data")}}
 		for cause := range causes {
 			for owner := range 10 {

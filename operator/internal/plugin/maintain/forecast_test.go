@@ -46,6 +46,7 @@ At least 9m, for shop/queue (a PDB) with 3 pods, 1 at a time, if a pod takes 1m0
 	t.Run("local disks are named without --replaces", func(t *testing.T) {
 		text, _ := forecast(t, withDisks().upgrade(t))
 		require.Equal(t, `The upgrade ends: 4 of 4 nodes can be drained. Nothing stands in the way.
+No forecast can show that a registry still has each image, that a restarted pod becomes Ready, or that a node comes back.
 Note: The local disk of node a1 may have the only copy of PVC shop/data-queue-0. It survives a reboot. If your upgrade replaces nodes, add --replaces.
   Owner: ReplicaSet shop/queue, on a1, a2, a3
 At least 9m, for shop/queue (a PDB) with 3 pods, 1 at a time, if a pod takes 1m0s and the command 2m0s.
