@@ -303,6 +303,7 @@ func TestPreemptedWorkloads(t *testing.T) {
 			f.pods = []Pod{successor}
 			interrupt(f)
 			f.answerClear("n0")
+			f.pods = c.after[:1]
 			f.endJob("n0", "")
 			f.pods = c.after
 			f.annotate("n0", v1alpha1.AnnotationMaintenanceStatus, nodestate.Answer{RequestID: markPrefix, State: nodestate.Returned})

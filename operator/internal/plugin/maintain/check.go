@@ -34,8 +34,8 @@ type checker struct {
 	server client.Client
 	// deadline is 0 if the drain has none.
 	deadline time.Duration
-	// guardsLastPods is true in a run. That risks no workload's last pod on the hope that admission repairs its successor.
-	guardsLastPods bool
+	// protectsLastPods is true in a run. That risks no workload's last pod on the hope that admission repairs its successor.
+	protectsLastPods bool
 	// refusedVerbs has each resource and namespace for which the user may not make a dry run.
 	refusedVerbs sync.Map
 	// rules is the cache of admissionRules.

@@ -111,7 +111,7 @@ func (c *checker) checkMutations(ctx context.Context, g *replicaGroup) []finding
 
 // unlessMutated makes the findings unknown if they are about a successor that admission may still change, as by adding requests.
 func (c *checker) unlessMutated(ctx context.Context, g *replicaGroup, findings []finding) []finding {
-	if g.isAdmitted || c.guardsLastPods || len(findings) == 0 {
+	if g.isAdmitted || c.protectsLastPods || len(findings) == 0 {
 		return findings
 	}
 	mayMutate := slices.ContainsFunc(c.admissionRules(ctx).unread, func(kind string) bool { return strings.HasPrefix(kind, "Mutating") })

@@ -20,7 +20,7 @@ func (u *Upgrade) lastPodObstacles(ctx context.Context, node string, skipped map
 	last := slices.DeleteFunc(slices.Clone(s.on[node]), func(r *resident) bool { return !podstate.Ready(r.Pod) || !s.hasReadyPodsOnlyOn(r, node) })
 	c := u.newChecker(s)
 	c.objects.readsAllNamespaces = false
-	c.guardsLastPods = true
+	c.protectsLastPods = true
 	doubts := map[string]string{}
 	for _, f := range c.checkSuccessors(ctx, last) {
 		switch {
