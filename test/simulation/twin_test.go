@@ -174,6 +174,18 @@ func TestOneEdit(t *testing.T) {
 		w.ends()
 		require.Equal(t, "db:v2", w.pod("db-0").Spec.Containers[0].Image, w.Tail(60))
 	})
+	t.Run("replicas alone can be taken back until they are reached", func(t *testing.T) {
+		w := newTwin(t, byShards)
+		w.start()
+		w.manifest.replicas = 4
+		w.apply()
+		require.True(t, w.ends(), w.Tail(60))
+		require.Nil(t, w.set().Status.PreviousSpec)
+		w.manifest.replicas = 2
+		w.apply()
+		require.False(t, w.ends(), "db-2 has shards")
+		require.EqualValues(t, 4, w.set().Status.PreviousSpec.Replicas)
+	})
 	t.Run("new pods that fail stop no member", func(t *testing.T) {
 		w := newTwin(t, byMajority)
 		w.start()
@@ -183,12 +195,12 @@ func TestOneEdit(t *testing.T) {
 		require.False(t, w.ends())
 		require.Empty(t, w.downMembers())
 		require.Contains(t, fmt.Sprint(w.requireWayOut().WaysOut), "and to 3 pods")
-		require.EqualValues(t, 3, w.set().Status.ReplicasBeforeRollout)
+		require.EqualValues(t, 3, w.set().Status.PreviousSpec.Replicas)
 
 		w.manifest.template.Spec.Containers[0].Image = "db:v2"
 		w.apply()
 		require.True(t, w.ends(), w.Tail(60))
-		require.Zero(t, w.set().Status.ReplicasBeforeRollout)
+		require.Nil(t, w.set().Status.PreviousSpec)
 	})
 }
 
@@ -201,7 +213,7 @@ func TestOneEditOfAGuardedSet(t *testing.T) {
 	set.Spec.Template.Spec.Containers[0].Image = "db:broken"
 	w.nodes.must(w.user.Update(ctx, set))
 	w.quiet(ctx, t)
-	require.EqualValues(t, 3, w.set().Status.ReplicasBeforeRollout, w.Tail(40))
+	require.EqualValues(t, 3, w.set().Status.PreviousSpec.Replicas, w.Tail(40))
 }
 
 // sharingNodes returns three members with local disks and a required spread on three nodes, of which n1 is lost.

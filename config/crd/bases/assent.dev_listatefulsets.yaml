@@ -1601,12 +1601,99 @@ spec:
                 description: ObservedGeneration of the spec that this status is about.
                 format: int64
                 type: integer
-              observedReplicas:
-                description: ObservedReplicas is spec.replicas at observedGeneration.
-                format: int32
-                maximum: 2147483647
-                minimum: -2147483648
-                type: integer
+              observedSpec:
+                description: ObservedSpec is the last spec that the operator has acted
+                  on.
+                properties:
+                  canaries:
+                    description: Canaries are spec.canaries.
+                    items:
+                      description: |-
+                        Canary runs another Revision on some indices. Exactly one of indices, count and percent says on how many. A canary by
+                        count or percent keeps its pods while the set grows and shrinks: it adds the highest free index and drops its own highest.
+                        Such canaries always leave one pod to the baseline.
+                      properties:
+                        count:
+                          description: Count is the number of canary pods. At least
+                            one pod stays on the set's own template.
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        indices:
+                          description: Indices of the canary's pods. Set exactly one
+                            of indices, count and percent. An index that the set does
+                            not use is ignored.
+                          items:
+                            format: int32
+                            maximum: 2147483647
+                            minimum: 0
+                            type: integer
+                          maxItems: 256
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: set
+                        name:
+                          description: Name of the canary.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        patch:
+                          description: |-
+                            Patch is a strategic merge patch of spec.template, in YAML or JSON. The canary follows later edits of that template.
+                            It is text, so that kustomize's images does not give the canary the main tag.
+                          maxLength: 65536
+                          minLength: 1
+                          type: string
+                        percent:
+                          description: Percent of replicas, rounded up.
+                          format: int32
+                          maximum: 100
+                          minimum: 1
+                          type: integer
+                        template:
+                          description: Template is a whole template for the canary's
+                            pods, in place of a patch.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                      required:
+                      - name
+                      type: object
+                      x-kubernetes-validations:
+                      - message: write exactly one of indices, count and percent
+                        rule: '[has(self.indices), has(self.count), has(self.percent)].exists_one(given,
+                          given)'
+                      - message: write exactly one of patch and template
+                        rule: has(self.patch) != has(self.template)
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  firstIndex:
+                    description: FirstIndex is spec.ordinals.start.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  replicas:
+                    description: Replicas is spec.replicas.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  reservedIndices:
+                    description: ReservedIndices are spec.reservedIndices.
+                    items:
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  revision:
+                    description: Revision of the pods that belong to no canary.
+                    type: string
+                type: object
               override:
                 description: Override in force, read from the annotation assent.dev/break-glass.
                 properties:
@@ -1651,6 +1738,99 @@ spec:
                 description: PolicyObject is true once a Policy of that name has decided.
                   If it is deleted, steps wait, and no bundle takes over.
                 type: boolean
+              previousSpec:
+                description: PreviousSpec is the spec from before the change that
+                  is under way. An undo goes back to it.
+                properties:
+                  canaries:
+                    description: Canaries are spec.canaries.
+                    items:
+                      description: |-
+                        Canary runs another Revision on some indices. Exactly one of indices, count and percent says on how many. A canary by
+                        count or percent keeps its pods while the set grows and shrinks: it adds the highest free index and drops its own highest.
+                        Such canaries always leave one pod to the baseline.
+                      properties:
+                        count:
+                          description: Count is the number of canary pods. At least
+                            one pod stays on the set's own template.
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        indices:
+                          description: Indices of the canary's pods. Set exactly one
+                            of indices, count and percent. An index that the set does
+                            not use is ignored.
+                          items:
+                            format: int32
+                            maximum: 2147483647
+                            minimum: 0
+                            type: integer
+                          maxItems: 256
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: set
+                        name:
+                          description: Name of the canary.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        patch:
+                          description: |-
+                            Patch is a strategic merge patch of spec.template, in YAML or JSON. The canary follows later edits of that template.
+                            It is text, so that kustomize's images does not give the canary the main tag.
+                          maxLength: 65536
+                          minLength: 1
+                          type: string
+                        percent:
+                          description: Percent of replicas, rounded up.
+                          format: int32
+                          maximum: 100
+                          minimum: 1
+                          type: integer
+                        template:
+                          description: Template is a whole template for the canary's
+                            pods, in place of a patch.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                      required:
+                      - name
+                      type: object
+                      x-kubernetes-validations:
+                      - message: write exactly one of indices, count and percent
+                        rule: '[has(self.indices), has(self.count), has(self.percent)].exists_one(given,
+                          given)'
+                      - message: write exactly one of patch and template
+                        rule: has(self.patch) != has(self.template)
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  firstIndex:
+                    description: FirstIndex is spec.ordinals.start.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  replicas:
+                    description: Replicas is spec.replicas.
+                    format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
+                    type: integer
+                  reservedIndices:
+                    description: ReservedIndices are spec.reservedIndices.
+                    items:
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  revision:
+                    description: Revision of the pods that belong to no canary.
+                    type: string
+                type: object
               readyReplicas:
                 description: ReadyReplicas have a Ready pod.
                 format: int32
@@ -1705,14 +1885,6 @@ spec:
                 x-kubernetes-list-type: atomic
               replicas:
                 description: Replicas that exist (have a StatefulPod).
-                format: int32
-                maximum: 2147483647
-                minimum: -2147483648
-                type: integer
-              replicasBeforeRollout:
-                description: ReplicasBeforeRollout is what spec.replicas was before
-                  the unfinished rollout, if the same edit changed both. An undo goes
-                  back to it.
                 format: int32
                 maximum: 2147483647
                 minimum: -2147483648

@@ -312,12 +312,12 @@ type LiStatefulSetStatus struct {
 	// UpdateRevision is the revision that the spec asks for.
 	// +optional
 	UpdateRevision string `json:"updateRevision,omitempty"`
-	// ObservedReplicas is spec.replicas at observedGeneration.
+	// ObservedSpec is the last spec that the operator has acted on.
 	// +optional
-	ObservedReplicas int32 `json:"observedReplicas,omitempty"`
-	// ReplicasBeforeRollout is what spec.replicas was before the unfinished rollout, if the same edit changed both. An undo goes back to it.
+	ObservedSpec *RecordedSpec `json:"observedSpec,omitempty"`
+	// PreviousSpec is the spec from before the change that is under way. An undo goes back to it.
 	// +optional
-	ReplicasBeforeRollout int32 `json:"replicasBeforeRollout,omitempty"`
+	PreviousSpec *RecordedSpec `json:"previousSpec,omitempty"`
 	// Selector of the set's pods, as text.
 	// +optional
 	Selector string `json:"selector,omitempty"`
@@ -405,6 +405,36 @@ type LiStatefulSetStatus struct {
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// RecordedSpec is the part of a spec that says which pods there are, and what each runs.
+type RecordedSpec struct {
+	// Revision of the pods that belong to no canary.
+	// +optional
+	Revision string `json:"revision,omitempty"`
+	// Canaries are spec.canaries.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=8
+	Canaries []Canary `json:"canaries,omitempty"`
+	// Replicas is spec.replicas.
+	// +optional
+	Replicas int32 `json:"replicas,omitempty"`
+	// FirstIndex is spec.ordinals.start.
+	// +optional
+	FirstIndex int32 `json:"firstIndex,omitempty"`
+	// ReservedIndices are spec.reservedIndices.
+	// +optional
+	// +listType=atomic
+	ReservedIndices []int32 `json:"reservedIndices,omitempty"`
+}
+
+// UndoRevision returns the Revision that an undo goes back to. It is UpdateRevision if no rollout is under way.
+func (s *LiStatefulSetStatus) UndoRevision() string {
+	if s.PreviousSpec != nil {
+		return s.PreviousSpec.Revision
+	}
+	return s.CurrentRevision
 }
 
 // Decider names a policy, and the ACM that evaluates it.

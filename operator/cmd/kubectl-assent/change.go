@@ -95,7 +95,7 @@ func (p *plugin) restartCommand() *cobra.Command {
 
 func (p *plugin) undoCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "undo SET", Short: "Revert a rollout in progress, or roll back to an earlier revision",
+		Use: "undo SET", Short: "Take back the edit in progress, or roll back to an earlier revision",
 		Example: "  kubectl assent undo db\n  kubectl assent undo db --to db-55c631b23c",
 	}
 	to := cmd.Flags().String("to", "", "revision to roll back to (default: the one before the rollout in progress)")

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/workload"
 )
 
 // This file finds out when a rollout is at fault, and builds the command that takes it back.
@@ -18,8 +19,8 @@ const startupTime = 2 * time.Minute
 
 // rolloutIsUnfinished reports whether there is a revision to go back to.
 func (in *Input) rolloutIsUnfinished() bool {
-	status := &in.Set.Status
-	return status.CurrentRevision != "" && status.CurrentRevision != status.UpdateRevision
+	to := in.Set.Status.UndoRevision()
+	return to != "" && to != in.Set.Status.UpdateRevision
 }
 
 // isUpdated reports whether the pod has the revision of a rollout that is not finished.
@@ -89,11 +90,11 @@ func keepsCrashing(s corev1.ContainerStatus) bool {
 // wasDownBeforeUpdate reports whether the pod has been down since it had the revision that an undo would go back to.
 func (in *Input) wasDownBeforeUpdate(pod string) bool {
 	status := &in.statefulPod(pod).Status
-	leftCurrentRevision := func(i v1alpha1.OperationInstance) bool {
-		return i.Pod == pod && i.RevisionFrom == in.Set.Status.CurrentRevision
+	leftOldRevision := func(i v1alpha1.OperationInstance) bool {
+		return i.Pod == pod && i.RevisionFrom == in.Set.Status.UndoRevision()
 	}
 	return !status.Available && slices.ContainsFunc(in.Operations, func(op *v1alpha1.Operation) bool {
-		return op.Spec.Cause == v1alpha1.CauseRollout && status.Since.Before(&op.CreationTimestamp) && slices.ContainsFunc(op.Spec.Instances, leftCurrentRevision)
+		return op.Spec.Cause == v1alpha1.CauseRollout && status.Since.Before(&op.CreationTimestamp) && slices.ContainsFunc(op.Spec.Instances, leftOldRevision)
 	})
 }
 
@@ -110,28 +111,37 @@ func undoBadUpdate(s situation) Way {
 	if !s.pluginSupportsKind() {
 		return Way{}
 	}
-	return s.undoRollout("go back to revision " + s.Set.Status.CurrentRevision + ", which reaches " + s.pod + " first")
+	return s.undoRollout("go back to revision " + s.Set.Status.UndoRevision() + ", which reaches " + s.pod + " first")
 }
 
 func undoIfAtFault(s situation) Way {
 	return undoBadUpdate(s).onlyIf("the log shows that the release is at fault")
 }
 
-// undoRollout returns the command that goes back to the current revision, and to the replicas from before the same edit.
+// undoRollout returns the command that goes back to the previous spec.
 func (s situation) undoRollout(does string) Way {
-	if before := s.Set.Status.ReplicasBeforeRollout; before > 0 {
+	if before := s.replicasBeforeRollout(); before > 0 {
 		does += fmt.Sprintf(", and to %d pods", before)
 	}
 	return s.editWorkload(does, "assent", "undo", s.Set.Name)
 }
 
-// podsAddedByRollout counts the pods that the edit of the unfinished rollout has added.
-func (in *Input) podsAddedByRollout() int {
-	status := &in.Set.Status
-	if status.ReplicasBeforeRollout == 0 {
+// replicasBeforeRollout returns the replicas from before the edit of the unfinished rollout, or 0 if that edit has not changed them.
+func (in *Input) replicasBeforeRollout() int32 {
+	before := in.Set.Status.PreviousSpec
+	if before == nil || !in.rolloutIsUnfinished() || before.Replicas == workload.Replicas(in.Set) {
 		return 0
 	}
-	return int(max(0, status.Replicas-status.ReplicasBeforeRollout))
+	return before.Replicas
+}
+
+// podsAddedByRollout counts the pods that the edit of the unfinished rollout has added.
+func (in *Input) podsAddedByRollout() int {
+	before := in.replicasBeforeRollout()
+	if before == 0 {
+		return 0
+	}
+	return int(max(0, in.Set.Status.Replicas-before))
 }
 
 // goingBackWouldWait reports whether pods have been updated, so that going back would wait for the step's reason too. It would not if

@@ -36,21 +36,23 @@ func undoEdit(s situation) Way {
 	status := &s.Set.Status
 	switch {
 	case s.op == nil:
-	case s.op.Spec.Cause == v1alpha1.CauseEdit && status.ReplicasBeforeRollout > 0 && s.pluginSupportsKind():
-		return s.undoRollout("call the edit off: go back to revision " + status.CurrentRevision)
+	case s.op.Spec.Cause == v1alpha1.CauseEdit && s.replicasBeforeRollout() > 0 && s.pluginSupportsKind():
+		return s.undoRollout("call the edit off: go back to revision " + status.UndoRevision())
 	case s.op.Spec.Cause == v1alpha1.CauseEdit:
 		if served, err := indexrange.Parse(status.EverAvailable); err == nil {
 			return s.scaleTo(len(indexrange.Indices(served)))
 		}
 	case s.op.Spec.Cause == v1alpha1.CauseRollout && s.rolloutIsUnfinished() && s.pluginSupportsKind():
-		return s.undoRollout("call the rollout off: go back to revision " + status.CurrentRevision)
+		return s.undoRollout("call the rollout off: go back to revision " + status.UndoRevision())
+	case s.op.Spec.Cause == v1alpha1.CauseCanary && status.PreviousSpec != nil:
+		return s.undoRollout("call the edit off: go back to the earlier spec")
 	case s.op.Spec.Cause == v1alpha1.CauseRollout && s.rolloutIsUnfinished(), s.op.Spec.Cause == v1alpha1.CauseCanary:
 		return revertEdit(s)
 	}
 	return Way{}
 }
 
-// scaleTo offers to set the replicas. It patches the workload, since the role edit lacks the subresource scale of a LiStatefulSet.
+// scaleTo offers to set the replicas.
 func (s situation) scaleTo(pods int) Way {
 	if pods == 0 || pods == int(ptr.Deref(s.Set.Spec.Replicas, 1)) || !s.pluginSupportsKind() {
 		return revertEdit(s)

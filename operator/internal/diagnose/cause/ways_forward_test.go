@@ -350,7 +350,8 @@ func updated(index int) func(*Input) {
 func grewByTwo(in *Input) {
 	updated(1)(in)
 	updated(2)(in)
-	in.Set.Status.ReplicasBeforeRollout = 1
+	in.Set.Spec.Replicas = new(int32(3))
+	in.Set.Status.PreviousSpec = &v1alpha1.RecordedSpec{Revision: "old", Replicas: 1}
 }
 
 // stillDrains adds the drain of db-2, which waits for its new Pod.

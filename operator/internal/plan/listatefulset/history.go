@@ -129,6 +129,7 @@ func lastUsed(r *v1alpha1.Revision) metav1.Time {
 // referencedRevisions returns every Revision that a PodIndex, a StatefulPod, a grant, an open Operation or the set's status names.
 func referencedRevisions(in Input) map[string]bool {
 	referenced := map[string]bool{in.Set.Status.CurrentRevision: true, in.Set.Status.UpdateRevision: true}
+	referenced[in.Set.Status.UndoRevision()] = true
 	for i := range in.Indexes {
 		for _, e := range in.Indexes[i].Spec.Indices {
 			referenced[e.Revision] = true

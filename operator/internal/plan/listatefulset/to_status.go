@@ -97,8 +97,7 @@ func toStatus(in Input, f facts) (v1alpha1.LiStatefulSetStatus, time.Time) {
 		CanariesDoneAt:     v.canariesDoneSince(old.CanariesDoneAt),
 		Override:           v.override.activeOverride(),
 	}
-	s.ObservedReplicas = workload.Replicas(in.Set)
-	s.ReplicasBeforeRollout = replicasBeforeRollout(&old, &s)
+	v.recordSpecs(&s)
 	problems := v.problemConditions(old.Conditions)
 	s.Summary = v.toSummary(old.Summary, problems)
 	s.Conditions = v.allConditions(old.Conditions, problems, s.Summary.WaitingFor)
@@ -292,25 +291,6 @@ func (v *view) currentRevision() string {
 		common = have
 	}
 	return cmp.Or(common, v.in.Set.Status.CurrentRevision)
-}
-
-// replicasBeforeRollout returns the replicas that an undo goes back to, or 0 if it leaves them. An edit of replicas alone is a change of
-// its own, which no undo takes back.
-func replicasBeforeRollout(old, next *v1alpha1.LiStatefulSetStatus) int32 {
-	rollsOut := next.CurrentRevision != "" && next.CurrentRevision != next.UpdateRevision
-	switch {
-	case !rollsOut:
-		return 0
-	case next.ObservedReplicas == old.ObservedReplicas:
-		return old.ReplicasBeforeRollout
-	case next.UpdateRevision == old.UpdateRevision:
-		return 0
-	}
-	before := cmp.Or(old.ReplicasBeforeRollout, old.ObservedReplicas)
-	if before == next.ObservedReplicas {
-		return 0
-	}
-	return before
 }
 
 // everAvailable returns the indices that have been available, as ranges. It keeps an index while that is wanted, has a StatefulPod, or is

@@ -18,8 +18,8 @@ type source interface {
 	// restartPods restarts the named pods, or all if none is named.
 	restartPods(ctx context.Context, pods []string) error
 	listRevisions(ctx context.Context) ([]pastRevision, error)
-	// rollBack rolls back to a revision, and to the replicas unless they are 0. It writes once, and returns a further note for the user.
-	rollBack(ctx context.Context, to pastRevision, replicas int32) (string, error)
+	// rollBack writes the fields of the spec, and rolls back to the revision unless that is nil. It returns a further note for the user.
+	rollBack(ctx context.Context, to *pastRevision, fields object) (string, error)
 	cancelUndo(ctx context.Context) error
 
 	liveObject(ctx context.Context) (client.Object, error)

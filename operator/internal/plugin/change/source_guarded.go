@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -96,15 +97,14 @@ func (s guardedSource) listRevisions(ctx context.Context) ([]pastRevision, error
 	return all, nil
 }
 
-// rollBack sends the patch that kubectl rollout undo sends, with the replicas.
-func (s guardedSource) rollBack(ctx context.Context, to pastRevision, replicas int32) (string, error) {
-	patch := to.template
-	if replicas > 0 {
-		var err error
-		patch, err = jsonpatch.MergePatch(patch, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))
-		if err != nil {
-			return "", fmt.Errorf("reading revision %s: %w", to.name, err)
-		}
+// rollBack sends the patch that kubectl rollout undo sends, with the fields.
+func (s guardedSource) rollBack(ctx context.Context, to *pastRevision, fields object) (string, error) {
+	patch, err := json.Marshal(object{"spec": fields})
+	if err == nil && to != nil {
+		patch, err = jsonpatch.MergePatch(to.template, patch)
+	}
+	if err != nil {
+		return "", fmt.Errorf("building the patch of %s: %w", s.set.Name, err)
 	}
 	o := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: s.set.Namespace, Name: s.set.Name}}
 	return "", s.Client.Patch(ctx, o, client.RawPatch(types.StrategicMergePatchType, patch))

@@ -43,14 +43,17 @@ func (s ownSource) listRevisions(context.Context) ([]pastRevision, error) {
 	return all, nil
 }
 
-func (s ownSource) rollBack(ctx context.Context, to pastRevision, replicas int32) (string, error) {
-	note := " Edits of spec.template have no effect until you run: " + s.Shell.Kubectl(s.set.Namespace, "assent", "undo", s.set.Name, "--cancel")
-	if replicas == 0 {
-		return note, s.patchSpec(ctx, object{"revision": to.name})
+func (s ownSource) rollBack(ctx context.Context, to *pastRevision, fields object) (note string, err error) {
+	patch := object{}
+	if replicas, changes := fields["replicas"]; changes {
+		// The limit of spec.scaleIn.maxPercent is against slips. It must not keep an undo from removing what the edit has added.
+		patch = annotationsPatch(object{v1alpha1.AnnotationConfirmReplicas: fmt.Sprintf("%d@%d", replicas, s.set.Generation)})
 	}
-	// The limit of spec.scaleIn.maxPercent is against slips. It must not keep an undo from removing what the edit has added.
-	patch := annotationsPatch(object{v1alpha1.AnnotationConfirmReplicas: fmt.Sprintf("%d@%d", replicas, s.set.Generation)})
-	patch["spec"] = object{"revision": to.name, "replicas": replicas}
+	if to != nil {
+		fields["revision"] = to.name
+		note = " Edits of spec.template have no effect until you run: " + s.Shell.Kubectl(s.set.Namespace, "assent", "undo", s.set.Name, "--cancel")
+	}
+	patch["spec"] = fields
 	return note, s.mergePatch(ctx, s.set.DeepCopy(), patch)
 }
 

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,10 +12,12 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/diagnose/cause"
 	"assent.dev/assent/operator/internal/model/workload"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
@@ -27,8 +30,8 @@ type pastRevision struct {
 	template []byte
 }
 
-// Undo rolls the set back to a revision. Without a name, it reverts the rollout that is in progress, with the replicas and the new
-// canaries of the same edit. It never guesses after a finished rollout: the previous revision may be that of an abandoned canary.
+// Undo takes back the change that is under way, with one write. With the name of another revision, it only rolls back to that one.
+// It never guesses after a finished rollout: the previous revision may be that of an abandoned canary.
 func (e Editor) Undo(ctx context.Context, set *snapshot.Set, to string) (string, error) {
 	if to == "" && set.StatusIsStale() {
 		return "", errors.New("the operator has not seen the newest edit yet, so the revision to go back to is unknown; try again, or give --to")
@@ -38,70 +41,97 @@ func (e Editor) Undo(ctx context.Context, set *snapshot.Set, to string) (string,
 	if err != nil {
 		return "", err
 	}
-	problem := fmt.Sprintf("--to: %s has no revision %.80q", set.Name, to)
-	var ending []string
-	if to == "" {
-		ending = newCanaries(set)
-		switch {
-		case set.Status.CurrentRevision != set.Status.UpdateRevision:
-			to = set.Status.CurrentRevision
-			problem = set.Name + " no longer has the revision from before this rollout"
-		case len(ending) > 0:
-			return e.endCanaries(ctx, set, ending)
-		default:
-			if err := e.whyNoUndo(set); err != nil {
-				return "", err
-			}
-			problem = "no rollout of " + set.Name + " is under way"
-		}
+	var before string
+	if set.Status.UndoRevision() != set.Status.UpdateRevision {
+		before = set.Status.UndoRevision()
 	}
-	at := slices.IndexFunc(all, func(r pastRevision) bool { return r.name == to })
-	if at < 0 {
-		return "", errors.New(problem + e.listUndoCommands(set, all))
+	back := revert{fields: object{}}
+	if (to == "" || to == before) && !set.StatusIsStale() {
+		back = toPreviousSpec(set)
 	}
-	target := to
-	var replicas int32
-	if to == set.Status.CurrentRevision && set.Status.ReplicasBeforeRollout > 0 && !set.StatusIsStale() {
-		replicas = set.Status.ReplicasBeforeRollout
-		target += fmt.Sprintf(" and to %d replicas", replicas)
+	var revision *pastRevision
+	name := cmp.Or(to, before)
+	at := slices.IndexFunc(all, func(r pastRevision) bool { return r.name == name })
+	switch {
+	case at >= 0:
+		revision = &all[at]
+		back.targets = slices.Insert(back.targets, 0, name)
+	case to != "":
+		return "", fmt.Errorf("--to: %s has no revision %.80q%s", set.Name, to, e.listUndoCommands(set, all))
+	case before != "":
+		return "", errors.New(set.Name + " no longer has the revision from before this rollout" + e.listUndoCommands(set, all))
+	case len(back.fields) == 0:
+		return "", errors.New(cmp.Or(strings.TrimSpace(back.note), e.whyNoUndo(set, all)))
 	}
-	message := fmt.Sprintf("%s goes back to %s %s.", set.Name, target, describeApproval(set, v1alpha1.HeldRollouts))
-	message += noteOnVolumes(set, replicas) + noteOnPromotion(set, to)
-	note, err := from.rollBack(ctx, all[at], replicas)
-	if err != nil || len(ending) == 0 {
-		return message + note + e.noteOnCanaries(set), err
-	}
-	ended, err := e.endCanaries(ctx, set, ending)
-	return ended + " " + message + note, err
+	message := fmt.Sprintf("%s goes back to %s %s.", set.Name, strings.Join(back.targets, " and to "), describeApproval(set, v1alpha1.HeldRollouts))
+	note, err := from.rollBack(ctx, revision, back.fields)
+	return message + back.note + note, err
 }
 
-// whyNoUndo returns what to do about a change under way that has no revision to go back to, or nil if there is no such change.
-func (e Editor) whyNoUndo(set *snapshot.Set) error {
-	wanted := workload.Replicas(set.LiStatefulSet)
-	replicas := wanted
-	for _, s := range set.Steps() {
-		switch op := &s.Operation.Spec; {
-		case op.Cause == v1alpha1.CauseRestart:
-			return fmt.Errorf("%s restarts, and a restart has no revision to go back to; to hold it: %s", set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name))
-		case op.Cause == v1alpha1.CauseEdit && op.Type == v1alpha1.ScaleOut:
-			replicas--
-		case op.Cause == v1alpha1.CauseEdit && op.Type == v1alpha1.ScaleIn:
-			replicas++
+// revert is what an undo changes besides the revision.
+type revert struct {
+	// fields are a merge patch of the spec, and targets describe them.
+	fields  object
+	targets []string
+	note    string
+}
+
+// toPreviousSpec returns the fields in which the set differs from status.previousSpec.
+func toPreviousSpec(set *snapshot.Set) revert {
+	back := revert{fields: object{}}
+	before := set.Status.PreviousSpec
+	if before == nil {
+		return back
+	}
+	add := func(field string, value any, target string) {
+		back.fields[field] = value
+		back.targets = append(back.targets, target)
+	}
+	switch autoscaler := autoscalerOf(set); {
+	case before.Replicas == workload.Replicas(set.LiStatefulSet):
+	case autoscaler != "":
+		back.note = fmt.Sprintf(" spec.replicas stays, since %s has scaled the set from %d. If that is an autoscaler, change its limits.", autoscaler, before.Replicas)
+	default:
+		add("replicas", before.Replicas, fmt.Sprint(before.Replicas, " replicas"))
+		back.note = noteOnVolumes(set, before.Replicas)
+	}
+	if before.FirstIndex != set.FirstIndex() {
+		add("ordinals", object{"start": before.FirstIndex}, "its earlier spec.ordinals")
+	}
+	if !slices.Equal(before.ReservedIndices, set.Spec.ReservedIndices) {
+		add("reservedIndices", before.ReservedIndices, "its earlier spec.reservedIndices")
+	}
+	if !equality.Semantic.DeepEqual(before.Canaries, set.Spec.Canaries) {
+		add("canaries", before.Canaries, "its earlier spec.canaries")
+	}
+	if len(back.fields) > 0 {
+		back.note += " Take the edit back in your manifest too."
+	}
+	return back
+}
+
+// autoscalerOf returns the field manager that has last set the replicas through the subresource scale, unless that is kubectl.
+// A write takes a field from its other managers (Server-Side Apply: Field management), and the subresource has no other field.
+func autoscalerOf(set *snapshot.Set) string {
+	entries := set.ManagedFields
+	if set.Workload != nil {
+		entries = set.Workload.ManagedFields
+	}
+	for _, entry := range entries {
+		if entry.Subresource == "scale" && !strings.HasPrefix(entry.Manager, "kubectl") {
+			return entry.Manager
 		}
 	}
-	switch {
-	case replicas != wanted && replicas > 0:
-		kind := "lss/"
-		if set.StandsIn() {
-			kind = "statefulset/"
-		}
-		return fmt.Errorf("%s only scales, and its earlier replicas are not recorded; write them again, or call off the steps that are left: %s",
-			set.Name, e.Shell.Kubectl(set.Namespace, "scale", kind+set.Name, fmt.Sprint("--replicas=", replicas)))
-	case slices.ContainsFunc(set.Status.Canaries, isUnfinished):
-		return fmt.Errorf("the earlier spec.canaries of %s are not recorded; write them again, or remove the canary: %s",
-			set.Name, e.Shell.Kubectl(set.Namespace, "edit", "lss/"+set.Name))
+	return ""
+}
+
+// whyNoUndo says what to do instead, for a set with nothing to take back.
+func (e Editor) whyNoUndo(set *snapshot.Set, all []pastRevision) string {
+	isRestart := func(s cause.Step) bool { return s.Operation.Spec.Cause == v1alpha1.CauseRestart }
+	if slices.ContainsFunc(set.Steps(), isRestart) {
+		return fmt.Sprintf("%s restarts, and a restart has no revision to go back to; to hold it: %s", set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name))
 	}
-	return nil
+	return "no rollout of " + set.Name + " is under way" + e.listUndoCommands(set, all)
 }
 
 // noteOnVolumes warns if going back to the replicas adds pods that will not find their data.

@@ -1,6 +1,8 @@
 package change
 
 import (
+	"cmp"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/yaml"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
@@ -23,118 +26,73 @@ func editorWith(t *testing.T, o client.Object) Editor {
 }
 
 func TestUndo(t *testing.T) {
-	name := metav1.ObjectMeta{Namespace: "shop", Name: "db", Generation: 4}
-	for title, c := range map[string]struct {
-		to           string
-		before, want int32
+	const (
+		good = `{name: next, indices: [1], patch: good}`
+		bad  = `{name: next, indices: [1], patch: bad}`
+	)
+	for name, c := range map[string]struct {
+		// update is the revision that the spec asks for. scaler has last written the subresource scale.
+		spec, previous, update, to, scaler string
+		want, says                         string
 	}{
-		"an edit of both":     {"", 3, 3},
-		"a template alone":    {"", 0, 7},
-		"an earlier revision": {"db-older", 3, 7},
-	} {
-		t.Run(title, func(t *testing.T) {
-			set := &v1alpha1.LiStatefulSet{ObjectMeta: name, Spec: v1alpha1.LiStatefulSetSpec{Replicas: new(int32(7))}}
-			set.Status = v1alpha1.LiStatefulSetStatus{ObservedGeneration: 4, CurrentRevision: "db-old", UpdateRevision: "db-new", ReplicasBeforeRollout: c.before}
-			e := editorWith(t, set)
-			revisions := []v1alpha1.Revision{{ObjectMeta: metav1.ObjectMeta{Name: "db-old"}}, {ObjectMeta: metav1.ObjectMeta{Name: "db-older"}}}
-			_, err := e.Undo(t.Context(), &snapshot.Set{LiStatefulSet: set, Revisions: revisions}, c.to)
-			require.NoError(t, err)
-			require.NoError(t, e.Client.Get(t.Context(), client.ObjectKeyFromObject(set), set))
-			require.NotEmpty(t, set.Spec.Revision)
-			require.Equal(t, c.want, *set.Spec.Replicas)
-			require.Equal(t, c.want == 3, set.Annotations[v1alpha1.AnnotationConfirmReplicas] == "3@4")
-		})
-	}
-	t.Run("a guarded StatefulSet", func(t *testing.T) {
-		set := &appsv1.StatefulSet{ObjectMeta: name, Spec: appsv1.StatefulSetSpec{Replicas: new(int32(7))}}
-		set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "new"}}
-		source := guardedSource{editorWith(t, set), &snapshot.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{ObjectMeta: name}}}
-		old := pastRevision{template: []byte(`{"spec":{"template":{"$patch":"replace","spec":{"containers":[{"name":"old"}]}}}}`)}
-		_, err := source.rollBack(t.Context(), old, 3)
-		require.NoError(t, err)
-		require.NoError(t, source.Client.Get(t.Context(), client.ObjectKeyFromObject(set), set))
-		require.EqualValues(t, 3, *set.Spec.Replicas)
-		require.Equal(t, []corev1.Container{{Name: "old"}}, set.Spec.Template.Spec.Containers)
-	})
-}
-
-func TestUndoSaysWhatItLeaves(t *testing.T) {
-	step := func(s *snapshot.Set, kind v1alpha1.OperationType, cause, from, to string) {
-		op := v1alpha1.Operation{Spec: v1alpha1.OperationSpec{Type: kind, Cause: cause, Instances: []v1alpha1.OperationInstance{{Pod: "db-1", RevisionFrom: from}}}}
-		op.Spec.Target.Revision = to
-		s.Operations = append(s.Operations, op)
-	}
-	canary := func(s *snapshot.Set, name string, available int32) {
-		s.Spec.Canaries = append(s.Spec.Canaries, v1alpha1.Canary{Name: name, Patch: "spec: {}"})
-		s.Status.Canaries = append(s.Status.Canaries, v1alpha1.CanaryStatus{Name: name, Revision: "db-" + name, Wanted: 1, Available: available})
-	}
-	newCanary := func(s *snapshot.Set) {
-		canary(s, "bad", 0)
-		step(s, v1alpha1.Deployment, v1alpha1.CauseCanary, "db-old", "db-bad")
-	}
-	rollout := func(s *snapshot.Set) {
-		s.Status.UpdateRevision = "db-new"
-		s.StatefulPods = []v1alpha1.StatefulPod{{Name: "db-1", Status: v1alpha1.StatefulPodStatus{PodRevision: "db-new"}}}
-		step(s, v1alpha1.Deployment, v1alpha1.CauseRollout, "db-old", "db-new")
-	}
-	scaleIn := func(whenScaled v1alpha1.Retention) func(*snapshot.Set) {
-		return func(s *snapshot.Set) {
-			rollout(s)
-			s.Status.ReplicasBeforeRollout = 9
-			s.Spec.Retention = &whenScaled
-		}
-	}
-	const pinned = `Edits of spec.template have no effect until you run: kubectl assent undo db --cancel -n shop$`
-	for title, c := range map[string]struct {
-		change           func(*snapshot.Set)
-		to, says, pinsTo string
-		canariesLeft     int
-	}{
-		"a broken canary": {change: newCanary, says: "^db ends the canary bad"},
-		"beside a good one": {change: func(s *snapshot.Set) {
-			canary(s, "good", 1)
-			newCanary(s)
-		}, says: "^db ends the canary bad", canariesLeft: 1},
-		"with a rollout": {change: func(s *snapshot.Set) {
-			rollout(s)
-			newCanary(s)
-		}, says: "ends the canary bad.* goes back to db-old", pinsTo: "db-old"},
-		"with a revision": {change: newCanary, to: "db-old", says: "canary bad stays.*kubectl edit lss/db", pinsTo: "db-old", canariesLeft: 1},
-		"a changed canary": {change: func(s *snapshot.Set) {
-			canary(s, "bad", 0)
-			step(s, v1alpha1.Deployment, v1alpha1.CauseCanary, "db-good", "db-bad")
-		}, says: "earlier spec.canaries.*kubectl edit lss/db", canariesLeft: 1},
-		"a promotion": {change: func(s *snapshot.Set) {
-			rollout(s)
-			s.Operations = nil
-		}, says: "promoted a canary.*db-1", pinsTo: "db-old"},
-		"more pods": {
-			change: func(s *snapshot.Set) { step(s, v1alpha1.ScaleOut, v1alpha1.CauseEdit, "", "db-old") },
-			says:   "kubectl scale lss/db --replicas=6 -n shop",
+		"an edit of both":     {spec: "replicas: 7", previous: "replicas: 3", update: "new", want: "replicas: 3, revision: old", says: "to old and to 3 replicas"},
+		"a template alone":    {spec: "replicas: 7", previous: "replicas: 7", update: "new", want: "replicas: 7, revision: old", says: `^db goes back to [^.]*\. Edits.*--cancel -n shop$`},
+		"without a record":    {spec: "replicas: 7", update: "new", want: "replicas: 7, revision: old"},
+		"an earlier revision": {spec: "replicas: 7", previous: "replicas: 3", update: "new", to: "older", want: "replicas: 7, revision: older"},
+		"replicas alone":      {spec: "replicas: 7", previous: "replicas: 3", want: "replicas: 3", says: "^db goes back to 3 replicas.*manifest"},
+		"kubectl scale":       {spec: "replicas: 7", previous: "replicas: 9", scaler: "kubectl", want: "replicas: 9"},
+		"an autoscaler":       {spec: "replicas: 7", previous: "replicas: 3", scaler: "keda", want: "replicas: 7", says: "^spec.replicas stays, since keda"},
+		"a rollout beside an autoscaler": {
+			spec: "replicas: 7", previous: "replicas: 3", update: "new", scaler: "kube-controller-manager", want: "replicas: 7, revision: old", says: "spec.replicas stays",
 		},
-		"fewer pods": {
-			change: func(s *snapshot.Set) { step(s, v1alpha1.ScaleIn, v1alpha1.CauseEdit, "", "") },
-			says:   "kubectl scale lss/db --replicas=8 -n shop",
+		"other indices":    {spec: "replicas: 2, reservedIndices: [1], ordinals: {start: 2}", previous: "replicas: 3, firstIndex: 1", want: "replicas: 3, ordinals: {start: 1}"},
+		"a new canary":     {spec: "replicas: 3, canaries: [" + bad + "]", previous: "replicas: 3", want: "replicas: 3"},
+		"an edited canary": {spec: "replicas: 3, canaries: [" + bad + "]", previous: "replicas: 3, canaries: [" + good + "]", want: "replicas: 3, canaries: [" + good + "]"},
+		"a promotion":      {spec: "replicas: 3", previous: "replicas: 3, canaries: [" + good + "]", update: "new", want: "replicas: 3, revision: old, canaries: [" + good + "]"},
+		"nothing":          {spec: "replicas: 3", want: "replicas: 3", says: "^no rollout of db is under way"},
+		"deleted PVCs": {
+			spec: "replicas: 7, retention: {whenScaled: Delete}", previous: "replicas: 9", want: "replicas: 9, retention: {whenScaled: Delete}", says: "new, empty volumes",
 		},
-		"deleted PVCs":       {change: scaleIn(v1alpha1.Retention{WhenScaled: v1alpha1.RetentionDelete}), says: "new, empty volumes", pinsTo: "db-old"},
-		"PVCs without reuse": {change: scaleIn(v1alpha1.Retention{Reuse: new(false)}), says: "new, empty volumes", pinsTo: "db-old"},
-		"retained PVCs":      {change: scaleIn(v1alpha1.Retention{}), says: `^db goes back to [^.]*\. ` + pinned, pinsTo: "db-old"},
+		"PVCs without reuse": {spec: "replicas: 7, retention: {reuse: false}", previous: "replicas: 9", want: "replicas: 9, retention: {reuse: false}", says: "new, empty volumes"},
+		"retained PVCs":      {spec: "replicas: 7", previous: "replicas: 9", want: "replicas: 9", says: `^db goes back to [^.]*\. Take the edit back`},
 	} {
-		t.Run(title, func(t *testing.T) {
-			set := &v1alpha1.LiStatefulSet{Namespace: "shop", Name: "db", Generation: 4, Spec: v1alpha1.LiStatefulSetSpec{Replicas: new(int32(7))}}
-			set.Status = v1alpha1.LiStatefulSetStatus{ObservedGeneration: 4, CurrentRevision: "db-old", UpdateRevision: "db-old"}
-			s := &snapshot.Set{LiStatefulSet: set, Revisions: []v1alpha1.Revision{{Name: "db-old"}}}
-			c.change(s)
-			e := editorWith(t, set)
-			said, err := e.Undo(t.Context(), s, c.to)
+		t.Run(name, func(t *testing.T) {
+			set := &v1alpha1.LiStatefulSet{Namespace: "shop", Name: "db", Generation: 4}
+			set.Status = v1alpha1.LiStatefulSetStatus{ObservedGeneration: 4, CurrentRevision: "old", UpdateRevision: cmp.Or(c.update, "old")}
+			require.NoError(t, yaml.UnmarshalStrict([]byte("{"+c.spec+"}"), &set.Spec))
+			if c.previous != "" {
+				require.NoError(t, yaml.UnmarshalStrict([]byte("{revision: old, "+c.previous+"}"), &set.Status.PreviousSpec))
+			}
+			e := editorWith(t, set.DeepCopy())
+			if c.scaler != "" {
+				set.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: c.scaler, Subresource: "scale"}}
+			}
+			said, err := e.Undo(t.Context(), &snapshot.Set{LiStatefulSet: set, Revisions: []v1alpha1.Revision{{Name: "old"}, {Name: "older"}}}, c.to)
 			if err != nil {
 				said = err.Error()
 			}
 			require.Regexp(t, c.says, said)
 			stored := &v1alpha1.LiStatefulSet{}
 			require.NoError(t, e.Client.Get(t.Context(), client.ObjectKeyFromObject(set), stored))
-			require.Equal(t, c.pinsTo, stored.Spec.Revision)
-			require.Len(t, stored.Spec.Canaries, c.canariesLeft)
+			want := v1alpha1.LiStatefulSetSpec{}
+			require.NoError(t, yaml.UnmarshalStrict([]byte("{"+c.want+"}"), &want))
+			require.Equal(t, want, stored.Spec, said)
+			isConfirmed := stored.Annotations[v1alpha1.AnnotationConfirmReplicas] == fmt.Sprint(*want.Replicas, "@4")
+			require.Equal(t, *want.Replicas != *set.Spec.Replicas, isConfirmed)
 		})
 	}
+	t.Run("a guarded StatefulSet", func(t *testing.T) {
+		name := metav1.ObjectMeta{Namespace: "shop", Name: "db"}
+		old := &pastRevision{template: []byte(`{"spec":{"template":{"$patch":"replace","spec":{"containers":[{"name":"old"}]}}}}`)}
+		for want, to := range map[string]*pastRevision{"old": old, "new": nil} {
+			set := &appsv1.StatefulSet{ObjectMeta: name, Spec: appsv1.StatefulSetSpec{Replicas: new(int32(7))}}
+			set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "new"}}
+			source := guardedSource{editorWith(t, set), &snapshot.Set{LiStatefulSet: &v1alpha1.LiStatefulSet{ObjectMeta: name}}}
+			_, err := source.rollBack(t.Context(), to, object{"replicas": 3})
+			require.NoError(t, err)
+			require.NoError(t, source.Client.Get(t.Context(), client.ObjectKeyFromObject(set), set))
+			require.EqualValues(t, 3, *set.Spec.Replicas)
+			require.Equal(t, []corev1.Container{{Name: want}}, set.Spec.Template.Spec.Containers)
+		}
+	})
 }
