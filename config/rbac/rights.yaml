@@ -15,6 +15,7 @@ operator:
       - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch], where: cluster}
       - {apiGroups: [""], resources: [persistentvolumes], verbs: [get, list], where: cluster}
       - {apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [list], where: cluster}
+      - {apiGroups: [scheduling.k8s.io], resources: [priorityclasses], verbs: [list], where: cluster}
 
   # A team then needs nobody's help for a common database. A rule for a kind that a cluster lacks does nothing.
   - feature: Find owners

@@ -30,6 +30,9 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [list]
+  - apiGroups: [scheduling.k8s.io]
+    resources: [priorityclasses]
+    verbs: [list]
   # Find owners
   - apiGroups: [apps]
     resources: [deployments, replicasets]

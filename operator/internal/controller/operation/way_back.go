@@ -16,7 +16,6 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/acmrequest"
-	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/plan/lifecycle"
 	plan "assent.dev/assent/operator/internal/plan/operation"
 )
@@ -109,41 +108,18 @@ func (c *Controller) whyUnplaceable(ctx context.Context, in *plan.Input, way pla
 	if err != nil {
 		return v1alpha1.Reason{Code: acmrequest.CodePodRefused, Message: err.Error()}, nil
 	}
-	for _, pvc := range plan.NewPVCs(next, in.Pods) {
-		err := c.deps.Live.Get(ctx, types.NamespacedName{Namespace: s.Namespace, Name: pvc}, &corev1.PersistentVolumeClaim{})
-		if apierrors.IsNotFound(err) {
-			return plan.MissingPVC(s.Name, pvc), nil
-		} else if err != nil {
-			return why, fmt.Errorf("reading PVC %s: %w", pvc, err)
-		}
-	}
-	if way.Node == "" {
-		return why, nil
-	}
-	return c.whyNotOnNode(ctx, in, next, way.Node)
-}
-
-// whyNotOnNode returns why the pod cannot run on the node. The cache has only the pods of sets, and others may even out a spread.
-// So a live read confirms an obstacle.
-func (c *Controller) whyNotOnNode(ctx context.Context, in *plan.Input, next *corev1.Pod, node string) (why v1alpha1.Reason, err error) {
-	onNode := &corev1.PodList{}
-	readers := []client.Reader{c.deps.Cached, c.deps.Live}
-	if nodefit.Grows(next, in.Pods) {
-		readers = []client.Reader{c.deps.Live} // any pod may take the room
-		// An operator for some namespaces may not list the others.
-		if err := c.deps.Live.List(ctx, onNode, client.MatchingFields{"spec.nodeName": node}); err != nil && !apierrors.IsForbidden(err) {
-			return why, fmt.Errorf("listing the pods on node %s: %w", node, err)
-		}
-	}
-	for _, from := range readers {
+	successor := kube.Successor{Pod: next, Node: way.Node, Nodes: in.Nodes, Neighbors: in.Pods}
+	if way.Node != "" {
 		pods := &corev1.PodList{}
-		if err := from.List(ctx, pods, client.InNamespace(next.Namespace), kube.Shared); err != nil {
-			return why, fmt.Errorf("listing the neighbors of %s: %w", next.Name, err)
+		if err := c.deps.Cached.List(ctx, pods, client.InNamespace(s.Namespace), kube.Shared); err != nil {
+			return why, fmt.Errorf("listing the neighbors of %s: %w", s.Name, err)
 		}
-		why = plan.WhyUnplaceable(next, node, in.Nodes, pods.Items, onNode.Items)
-		if why.Code == "" {
-			break
-		}
+		successor.Neighbors = pods.Items
 	}
-	return why, nil
+	why, err = successor.WhyUnplaceable(ctx, c.deps.Live)
+	if apierrors.IsForbidden(err) && way.Node != "" { // an operator for some namespaces may not list the others
+		return successor.Stays("its next Pod requests more, and the operator may not list the pods of all namespaces to see the room on node " + way.Node +
+			"; grant it that, or write update: InPlaceIfPossible and change only resources, which the kubelet checks while the pod runs"), nil
+	}
+	return why, err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelper "k8s.io/component-helpers/resource"
 	"k8s.io/utils/ptr"
@@ -36,8 +37,8 @@ func RuleAgainstReturn(pod *corev1.Pod, nodeName string, nodes []corev1.Node, po
 	return cmp.Or(roomAgainstReturn(pod, node, pods), neighborsAgainstReturn(pod, node, nodes, pods))
 }
 
-// Present returns the Pod that has the name of the pod now, or nil.
-func Present(pod *corev1.Pod, pods []corev1.Pod) *corev1.Pod {
+// presentPod returns the Pod that has the name of the pod now, or nil.
+func presentPod(pod *corev1.Pod, pods []corev1.Pod) *corev1.Pod {
 	at := slices.IndexFunc(pods, func(other corev1.Pod) bool { return hasSameName(&other, pod) })
 	if at < 0 {
 		return nil
@@ -47,9 +48,27 @@ func Present(pod *corev1.Pod, pods []corev1.Pod) *corev1.Pod {
 
 func hasSameName(a, b *corev1.Pod) bool { return a.Namespace == b.Namespace && a.Name == b.Name }
 
+// NewPVCs returns the PVCs that the successor mounts, and the present Pod among pods does not.
+func NewPVCs(successor *corev1.Pod, pods []corev1.Pod) (names []string) {
+	present := presentPod(successor, pods)
+	if present == nil {
+		return nil
+	}
+	for i := range successor.Spec.Volumes {
+		source := successor.Spec.Volumes[i].PersistentVolumeClaim
+		isSame := func(v corev1.Volume) bool {
+			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == source.ClaimName
+		}
+		if source != nil && !slices.ContainsFunc(present.Spec.Volumes, isSame) {
+			names = append(names, source.ClaimName)
+		}
+	}
+	return names
+}
+
 // Grows reports whether the pod requests more of something than the present Pod of its name. Otherwise it fits where that one is.
 func Grows(pod *corev1.Pod, pods []corev1.Pod) bool {
-	present := Present(pod, pods)
+	present := presentPod(pod, pods)
 	return present != nil && len(growthOf(pod, present)) > 0
 }
 
@@ -79,7 +98,7 @@ func requestsOnceCreated(pod *corev1.Pod) corev1.ResourceList {
 func roomAgainstReturn(pod *corev1.Pod, node *corev1.Node, pods []corev1.Pod) string {
 	requests := requestsOnceCreated(pod)
 	needed := ResourcesOf(requests)
-	present := Present(pod, pods)
+	present := presentPod(pod, pods)
 	if present != nil {
 		needed = growthOf(pod, present).Without(Unlisted(present, node))
 	}
@@ -87,13 +106,12 @@ func roomAgainstReturn(pod *corev1.Pod, node *corev1.Node, pods []corev1.Pod) st
 	if _, short := (Room{Size: size, Free: size}).After(needed); short != "" {
 		return fmt.Sprintf("it requests %s of %s, and the whole node has %s", new(requests[short]), short, new(node.Status.Allocatable[short]))
 	}
-	// Only admission gives a pod its priority. With another class than the present Pod, it may preempt any neighbor.
-	if present == nil || !slices.Contains([]string{"", present.Spec.PriorityClassName}, pod.Spec.PriorityClassName) {
+	if present == nil {
 		return ""
 	}
 	free := maps.Clone(size)
 	for i := range pods {
-		if other := &pods[i]; other != present && other.Spec.NodeName == node.Name && !makesRoom(other, present) {
+		if other := &pods[i]; other != present && other.Spec.NodeName == node.Name && !makesRoom(other, pod) {
 			free.Subtract(RequestsOf(other))
 		}
 	}
@@ -108,9 +126,25 @@ func roomAgainstReturn(pod *corev1.Pod, node *corev1.Node, pods []corev1.Pod) st
 	return fmt.Sprintf("it requests %s of %s, and other pods leave %s; move one of those, or request less", new(requests[short]), short, left)
 }
 
-// makesRoom reports whether the neighbor ends by itself, or kube-scheduler would preempt it for the pod.
+// WithPriority returns the pod as the admission plugin Priority leaves it. A pod without a class gets the default one, or else 0.
+func WithPriority(pod *corev1.Pod, classes []schedulingv1.PriorityClass) *corev1.Pod {
+	pod = pod.DeepCopy()
+	name := pod.Spec.PriorityClassName
+	at := slices.IndexFunc(classes, func(c schedulingv1.PriorityClass) bool { return c.Name == name || (name == "" && c.GlobalDefault) })
+	switch {
+	case at >= 0:
+		pod.Spec.Priority = &classes[at].Value
+		pod.Spec.PreemptionPolicy = classes[at].PreemptionPolicy
+	case name == "":
+		pod.Spec.Priority = new(int32)
+	}
+	return pod
+}
+
+// makesRoom reports whether the neighbor ends by itself, or kube-scheduler would preempt it for the pod. A pod of unknown priority
+// preempts none.
 func makesRoom(neighbor, pod *corev1.Pod) bool {
-	preempts := ptr.Deref(pod.Spec.PreemptionPolicy, corev1.PreemptLowerPriority) != corev1.PreemptNever
+	preempts := pod.Spec.Priority != nil && ptr.Deref(pod.Spec.PreemptionPolicy, corev1.PreemptLowerPriority) != corev1.PreemptNever
 	isLower := ptr.Deref(neighbor.Spec.Priority, 0) < ptr.Deref(pod.Spec.Priority, 0)
 	return podstate.Terminal(neighbor) || neighbor.DeletionTimestamp != nil || (preempts && isLower)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -95,6 +96,10 @@ func TestRuleAgainstReturnBesideANeighbor(t *testing.T) {
 			Spec:       corev1.PodSpec{NodeName: "a", Containers: []corev1.Container{{Resources: corev1.ResourceRequirements{Requests: cpus(n)}}}},
 		}
 	}
+	classes := []schedulingv1.PriorityClass{
+		{Name: "low", Value: 1}, {Name: "usual", Value: 2, GlobalDefault: true}, {Name: "high", Value: 9},
+		{Name: "polite", Value: 9, PreemptionPolicy: new(corev1.PreemptNever)},
+	}
 	type pods struct{ next, present, neighbor corev1.Pod }
 	for name, c := range map[string]struct {
 		change func(*pods)
@@ -107,20 +112,21 @@ func TestRuleAgainstReturnBesideANeighbor(t *testing.T) {
 		"on another node":      {func(p *pods) { p.neighbor.Spec.NodeName = "b" }, false},
 		"the neighbor is done": {func(p *pods) { p.neighbor.Status.Phase = corev1.PodSucceeded }, false},
 		"the neighbor stops":   {func(p *pods) { p.neighbor.DeletionTimestamp = new(metav1.Now()) }, false},
-		"it preempts":          {func(p *pods) { p.present.Spec.Priority = new(int32(1)) }, false},
-		"it never preempts": {func(p *pods) {
-			p.present.Spec.Priority = new(int32(1))
-			p.present.Spec.PreemptionPolicy = new(corev1.PreemptNever)
-		}, true},
-		"a new class may preempt": {func(p *pods) { p.next.Spec.PriorityClassName = "high" }, false},
+		"it preempts":          {func(p *pods) { p.next.Spec.PriorityClassName = "high" }, false},
+		"it never preempts":    {func(p *pods) { p.next.Spec.PriorityClassName = "polite" }, true},
+		"a lower class":        {func(p *pods) { p.next.Spec.PriorityClassName = "low" }, true},
+		"an unknown class":     {func(p *pods) { p.next.Spec.PriorityClassName = "unknown" }, true},
+		"it loses its class":   {func(p *pods) { p.present.Spec.Priority = new(int32(9)) }, true},
+		"the default class":    {func(p *pods) { p.neighbor.Spec.Priority = new(int32(1)) }, false},
 	} {
 		p := pods{podWith("shop", "30"), podWith("shop", "1"), podWith("other", "40")}
+		p.neighbor.Spec.Priority = new(int32(2))
 		c.change(&p)
 		node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Status: corev1.NodeStatus{Allocatable: cpus("64")}}
 		want := ""
 		if c.stays {
 			want = "it requests 30 of cpu, and other pods leave 24; move one of those, or request less"
 		}
-		require.Equal(t, want, RuleAgainstReturn(&p.next, "a", []corev1.Node{node}, []corev1.Pod{p.neighbor, p.present}), name)
+		require.Equal(t, want, RuleAgainstReturn(WithPriority(&p.next, classes), "a", []corev1.Node{node}, []corev1.Pod{p.neighbor, p.present}), name)
 	}
 }

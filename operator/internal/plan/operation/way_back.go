@@ -2,18 +2,13 @@ package operation
 
 import (
 	"fmt"
-	"slices"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/draining"
-	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/model/nodestate"
 	"assent.dev/assent/operator/internal/model/storage"
-	"assent.dev/assent/operator/internal/model/waitreason"
 	"assent.dev/assent/operator/internal/model/workload"
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -97,42 +92,6 @@ func (snap *snapshot) closedWayObstacle(i *instance) v1alpha1.Reason {
 			"it could not return to its disk on the retired node %s; its replacement gets the update", request.Node)}
 	}
 	return v1alpha1.Reason{}
-}
-
-// WhyUnplaceable returns why the successor of a pod cannot run on the node with its disk. The reason has no code if it can, or if the node is
-// unknown. inNamespace are the pods of its namespace. onNode are those of the node, which only a successor that grows needs.
-func WhyUnplaceable(successor *corev1.Pod, node string, nodes []corev1.Node, inNamespace, onNode []corev1.Pod) v1alpha1.Reason {
-	ofOthers := slices.DeleteFunc(slices.Clone(onNode), func(p corev1.Pod) bool { return p.Namespace == successor.Namespace })
-	rule := nodefit.RuleAgainstReturn(successor, node, nodes, append(ofOthers, inNamespace...))
-	if rule == "" {
-		return v1alpha1.Reason{}
-	}
-	return v1alpha1.Reason{Code: waitreason.CodeUnschedulable, Ends: v1alpha1.EndsWithRepair, Message: fmt.Sprintf(
-		"%s stays, since its next Pod could not run on node %s, which has its disk: %s", successor.Name, node, rule)}
-}
-
-// NewPVCs returns the PVCs that the successor mounts, and the present Pod among pods does not.
-func NewPVCs(successor *corev1.Pod, pods []corev1.Pod) (names []string) {
-	present := nodefit.Present(successor, pods)
-	if present == nil {
-		return nil
-	}
-	for i := range successor.Spec.Volumes {
-		source := successor.Spec.Volumes[i].PersistentVolumeClaim
-		isSame := func(v corev1.Volume) bool {
-			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == source.ClaimName
-		}
-		if source != nil && !slices.ContainsFunc(present.Spec.Volumes, isSame) {
-			names = append(names, source.ClaimName)
-		}
-	}
-	return names
-}
-
-// MissingPVC is the reason of a pod whose successor no node would take, since one of its NewPVCs does not exist.
-func MissingPVC(pod, pvc string) v1alpha1.Reason {
-	return v1alpha1.Reason{Code: waitreason.CodeUnschedulable, Ends: v1alpha1.EndsWithRepair, Message: fmt.Sprintf(
-		"%s stays, since its next Pod needs PVC %s, which does not exist; create it, or correct the template", pod, pvc)}
 }
 
 // RefusedReplacement turns the reason against the stage add into the reason of the old pod.

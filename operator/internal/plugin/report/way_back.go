@@ -13,8 +13,8 @@ import (
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/acm/inspect"
 	"assent.dev/assent/operator/internal/diagnose/dryrun"
+	"assent.dev/assent/operator/internal/kube"
 	"assent.dev/assent/operator/internal/model/acmrequest"
-	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/plan/operation"
 	"assent.dev/assent/operator/internal/plugin/snapshot"
 )
@@ -33,24 +33,17 @@ func (r *Reporter) blockUnplaceable(ctx context.Context, namespace string, steps
 		err = errors.Join(err, r.List(ctx, "nodes", nodes))
 	}
 	for i := range steps {
-		if s := &steps[i]; err == nil && s.NextPod != nil && s.Obstacle.Code == "" {
-			s.Obstacle, err = r.whyUnplaceable(ctx, s, nodes.Items, pods.Items)
+		s := &steps[i]
+		if err != nil || s.NextPod == nil || s.Obstacle.Code != "" {
+			continue
+		}
+		s.Obstacle, err = kube.Successor{Pod: s.NextPod, Node: s.Node, Nodes: nodes.Items, Neighbors: pods.Items}.WhyUnplaceable(ctx, r.Client)
+		if apierrors.IsForbidden(err) {
+			r.NoteMissing("PVCs, or pods of other namespaces: you may not read them")
+			err = nil
 		}
 	}
 	return err
-}
-
-func (r *Reporter) whyUnplaceable(ctx context.Context, s *dryrun.Step, nodes []corev1.Node, pods []corev1.Pod) (why v1alpha1.Reason, err error) {
-	for _, pvc := range operation.NewPVCs(s.NextPod, pods) {
-		if apierrors.IsNotFound(r.Client.Get(ctx, client.ObjectKey{Namespace: s.NextPod.Namespace, Name: pvc}, &corev1.PersistentVolumeClaim{})) {
-			return operation.MissingPVC(s.Pod, pvc), nil
-		}
-	}
-	onNode := &corev1.PodList{}
-	if s.Node != "" && nodefit.Grows(s.NextPod, pods) {
-		err = r.List(ctx, "pods of other namespaces", onNode, client.MatchingFields{"spec.nodeName": s.Node})
-	}
-	return operation.WhyUnplaceable(s.NextPod, s.Node, nodes, pods, onNode.Items), err
 }
 
 // previewReplacement previews the swap of a pod that leaves before its replacement starts. If the node is known to be removed permanently,
