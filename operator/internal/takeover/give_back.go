@@ -42,12 +42,15 @@ func (giveBack) deleteOldOwner(v *view) write {
 	return deleteWrite(v.set, client.PropagationPolicy(metav1.DeletePropagationBackground))
 }
 
-// handOver first releases the objects of the deleted set. It then creates the StatefulSet unguarded and with OnDelete, labels the pods as up to date,
-// restores the guard and the update strategy, and releases the fields.
+// handOver first releases the objects of the deleted set. It then creates the StatefulSet with OnDelete, labels the pods as up to date,
+// restores the update strategy, and releases the fields. The StatefulSet is guarded from the start, since a run may end at any write.
 // The StatefulSet controller replaces every pod whose label controller-revision-hash is not status.updateRevision,
 // and only that controller can compute the value.
 func (giveBack) handOver(v *view) (step, error) {
 	if v.set != nil {
+		if s := renameScaledInPVCs(v); !s.isZero() {
+			return s, nil
+		}
 		return releaseFromSet(v), nil
 	}
 	want, err := asApplied(v, v.journal.StatefulSet)
@@ -55,7 +58,6 @@ func (giveBack) handOver(v *view) (step, error) {
 		return step{}, err
 	}
 	if v.statefulSet == nil {
-		want.Labels = withoutReservedKeys(want.Labels)
 		want.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
 		createWithUnknownFields := func(ctx context.Context, c client.Client) error {
 			return kube.Create(ctx, c, want, v.unknown)

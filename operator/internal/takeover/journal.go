@@ -26,6 +26,8 @@ type journal struct {
 	// Templates are those of the StatefulSet as written, if they have unknown fields.
 	Templates json.RawMessage `json:"templates,omitempty"`
 
+	// ScaledIn has, for each index without a pod, the replacement number of the PVCs with its data. give-back renames those.
+	ScaledIn map[int32]int32 `json:"scaledIn,omitempty"`
 	// PVCs has the index of each PVC of the old StatefulSet, by name.
 	PVCs map[string]int32 `json:"claims,omitempty"`
 	// History names the old StatefulSet's ControllerRevisions, which the garbage collector would leave behind.

@@ -38,12 +38,11 @@ func swappedPods(v *view) (swapped []*v1alpha1.StatefulPod) {
 // checkRename notes what the rename of the pod does, and adds a refusal for each obstacle.
 func checkRename(v *view, s *v1alpha1.StatefulPod, r *report) {
 	name := originalName(v, s)
-	r.addNote("Pod %s restarts as %s with its data, once the policy approves.", s.Name, name)
 	if s.Spec.Hostname != name {
 		r.addNote("The hostname %s becomes %s. If the application has stored the old one, change it there after the restart.", s.Name, name)
 	}
 	if v.set.Spec.Paused != "" {
-		r.addNote("spec.paused does not hold that restart. The StatefulSet stays paused.")
+		r.addNote("spec.paused does not hold the restart of %s. The StatefulSet stays paused.", s.Name)
 	}
 	for _, rename := range pvcRenames(v, s) {
 		checkPVCRename(v, rename, r)
@@ -116,7 +115,7 @@ func replaceStoppedPod(v *view, pod *corev1.Pod) step {
 	case renamed != nil:
 		return step{writes: removeReplaced(v, pod, old, renamed)}
 	case !canBeRenamed(v, old):
-		return step{writes: removeFinalizer(pod)}
+		return step{writes: callOffRename(v, pod)}
 	case ptr.Deref(pod.DeletionGracePeriodSeconds, 0) > 0:
 		// The kubelet deletes a Pod once more, without a grace period, when its containers have stopped and its volumes are unmounted.
 		return step{waitsFor: "pod " + pod.Name + " to stop"}
@@ -169,13 +168,26 @@ func removeReplaced(v *view, pod *corev1.Pod, old, renamed *v1alpha1.StatefulPod
 	return append(deleteReplacedPVCs(v, pod, renamed), removeFinalizer(pod)...)
 }
 
-// withdrawRename returns the writes that remove the finalizer from Pods that still run. An approved restart then brings the pod back
+// withdrawRename returns the writes that call off the renames of Pods that still run. An approved restart then brings the pod back
 // under its present name, and does not leave it stopped until the next run.
 func withdrawRename(v *view) (writes []write) {
 	for i := range v.pods.Items {
 		if pod := &v.pods.Items[i]; pod.DeletionTimestamp == nil {
-			writes = append(writes, removeFinalizer(pod)...)
+			writes = append(writes, callOffRename(v, pod)...)
 		}
 	}
 	return writes
+}
+
+// callOffRename returns the writes that delete the new PVCs that have not got their PVs, and then remove the Pod's finalizer. Such a PVC
+// would keep a later pod of its name Pending for ever, once a scale-in has deleted the PV.
+func callOffRename(v *view, pod *corev1.Pod) (writes []write) {
+	if s := findByName(v.statefulPods.Items, pod.Name); s != nil && v.set != nil {
+		for _, rename := range pvcRenames(v, s) {
+			if rename.isPending() {
+				writes = append(writes, rename.discardWrite())
+			}
+		}
+	}
+	return append(writes, removeFinalizer(pod)...)
 }

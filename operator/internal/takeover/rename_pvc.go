@@ -48,6 +48,27 @@ func (r pvcRename) isNameTaken() bool {
 
 func (r pvcRename) isDone() bool { return isBound(r.to) && !r.isNameTaken() }
 
+// isPending reports whether the new PVC exists, and waits for the PV.
+func (r pvcRename) isPending() bool {
+	isCreated := r.to != nil && r.to.DeletionTimestamp == nil && !r.lacksVolume() && !r.isNameTaken()
+	return isCreated && !isBound(r.to)
+}
+
+// discardWrite deletes the pending PVC, unless its PV has begun to move. Only the PV shows that at once.
+func (r pvcRename) discardWrite() write {
+	discard := deleteWrite(r.to)
+	return write{discard.what, func(ctx context.Context, c client.Client) error {
+		pv := &corev1.PersistentVolume{}
+		if err := c.Get(ctx, client.ObjectKey{Name: r.from.Spec.VolumeName}, pv); client.IgnoreNotFound(err) != nil {
+			return err
+		}
+		if ref := pv.Spec.ClaimRef; ref != nil && ref.Name == r.name {
+			return nil
+		}
+		return discard.do(ctx, c)
+	}}
+}
+
 func isBound(c *corev1.PersistentVolumeClaim) bool {
 	return c != nil && c.Status.Phase == corev1.ClaimBound
 }

@@ -12,16 +12,20 @@ import (
 )
 
 // A swapped pod that was scaled in leaves its data in a PVC like data-db-2-i1. A StatefulSet would start a later db-2 on the older
-// data-db-2, or on an empty one. So those PVCs are renamed too.
+// data-db-2, or on an empty one. So those PVCs are renamed too. Their PVs move between the two owners, when no scale-out can use them.
 
-// scaledInRenames returns, for each index without a pod, the renames of the PVCs that the set would give to its next pod.
-func scaledInRenames(v *view) map[int32][]pvcRename {
+// scaledInData returns journal.ScaledIn for a set that still runs.
+func scaledInData(v *view) map[int32]int32 {
+	all := podindex.IncarnationsWithData(pvcsOfSet(v))
 	inUse := spodstate.NewestByIndex(v.statefulPods.Items)
+	maps.DeleteFunc(all, func(index, incarnation int32) bool { return incarnation == 0 || inUse[index] != nil })
+	return all
+}
+
+// scaledInRenames returns the renames that are left, by index.
+func scaledInRenames(v *view, data map[int32]int32) map[int32][]pvcRename {
 	all := map[int32][]pvcRename{}
-	for index, incarnation := range podindex.IncarnationsWithData(pvcsOfSet(v)) {
-		if inUse[index] != nil {
-			continue
-		}
+	for index, incarnation := range data {
 		next := &v1alpha1.StatefulPod{Name: v1alpha1.PodName(v.name, index, incarnation), Spec: v1alpha1.StatefulPodSpec{Index: index}}
 		for _, rename := range pvcRenames(v, next) {
 			if !rename.lacksVolume() && rename.from.DeletionTimestamp == nil {
@@ -34,23 +38,31 @@ func scaledInRenames(v *view) map[int32][]pvcRename {
 
 // checkScaledInPVCs notes each rename, and adds a refusal for each obstacle.
 func checkScaledInPVCs(v *view, r *report) {
-	all := scaledInRenames(v)
+	all := scaledInRenames(v, scaledInData(v))
 	for _, index := range slices.Sorted(maps.Keys(all)) {
 		for _, rename := range all[index] {
 			r.addNote("PVC %s becomes %s, so that a later pod %s gets its data.", rename.from.Name, rename.name, v1alpha1.PodName(v.name, index, 0))
 			checkPVCRename(v, rename, r)
-			// The old PVC is also Lost once its PV belongs to the new one.
-			hasBegun := rename.to != nil && !rename.isNameTaken()
-			if rename.from.Status.Phase == corev1.ClaimLost && !hasBegun {
+			if rename.from.Status.Phase == corev1.ClaimLost {
 				r.addRefusal("PVC %s has lost its volume; restore that, or delete all PVCs of index %d", rename.from.Name, index)
 			}
 		}
 	}
 }
 
-// renameScaledInPVCs returns the next step of those renames, or the zero step if none is left.
+// prepareScaledInPVCs returns the next step that creates the new PVCs. So a quota refuses them while the set still runs.
+func prepareScaledInPVCs(v *view) step {
+	all := scaledInRenames(v, scaledInData(v))
+	var renames []pvcRename
+	for _, index := range slices.Sorted(maps.Keys(all)) {
+		renames = append(renames, all[index]...)
+	}
+	return createRenamedPVCs(v, renames)
+}
+
+// renameScaledInPVCs returns the next step of those renames for a deleted set, or the zero step if none is left.
 func renameScaledInPVCs(v *view) (next step) {
-	all := scaledInRenames(v)
+	all := scaledInRenames(v, v.journal.ScaledIn)
 	if len(all) == 0 {
 		return step{}
 	}

@@ -26,6 +26,8 @@ type swappedSet struct {
 	*testing.T
 	client.Client
 	approves, stopsPods bool
+	// journal is set once the set counts as deleted.
+	journal *journal
 }
 
 // newSwappedSet has a StatefulPod for each spec, and the PVCs of those and of the other names. Each PVC has the PV pv-<its name>.
@@ -127,6 +129,10 @@ func (c *swappedSet) runUntil(done func() bool) (waitsFor string) {
 		if s.isZero() {
 			s = beginRestart(v)
 		}
+		if c.journal != nil {
+			v.journal = c.journal
+			s = renameScaledInPVCs(v)
+		}
 		waitsFor = s.waitsFor
 		for _, w := range s.writes {
 			before := c.volumes()
@@ -203,6 +209,7 @@ func TestRename(t *testing.T) {
 			set.react()
 		}
 		set.requireNames("db-1", "db-2-i1")
+		require.Len(t, set.view().pvcs.Items, 2, "no Pending PVC is left in the way of a later pod")
 		require.Empty(t, set.run())
 		set.requireNames("db-1", "db-2")
 	})
@@ -224,6 +231,7 @@ func TestRename(t *testing.T) {
 		require.NoError(t, errors.Join(set.Update(t.Context(), s), set.Delete(t.Context(), findByName(v.pods.Items, s.Name))))
 		require.Contains(t, set.run(), "pod db-2-i1 to be available")
 		require.Len(t, set.view().pods.Items, 1)
+		require.Len(t, set.view().pvcs.Items, 2)
 		require.Equal(t, before, set.volumes())
 	})
 }
@@ -262,6 +270,10 @@ func TestRenameAfterScaleIn(t *testing.T) {
 				set.leftByScaleIn(pvc, incarnation, annotations)
 			}
 			require.Empty(t, set.run())
+			withData := pvcs[len(pvcs)-1-len(c.calledOff)]
+			require.Equal(t, withData, set.volumes()["pv-"+withData], "a scale-out of the running set must find its PVC")
+			set.journal = &journal{ScaledIn: scaledInData(set.view())}
+			require.Empty(t, set.run())
 			for i, pvc := range pvcs {
 				require.Equal(t, c.want[i], set.volumes()["pv-"+pvc])
 			}
@@ -273,6 +285,7 @@ func TestRenameAfterScaleIn(t *testing.T) {
 		set.leftByScaleIn("data-db-2-i1", 1, nil)
 		require.Empty(t, set.run())
 		require.NoError(t, set.Delete(t.Context(), findByName(set.view().statefulPods.Items, "db-2")))
+		set.journal = &journal{ScaledIn: scaledInData(set.view())}
 		require.Empty(t, set.run())
 		require.Equal(t, "data-db-2", set.volumes()["pv-data-db-2-i2"])
 	})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -44,17 +45,41 @@ func canRemoveCanaries(v *view) bool {
 	return isObserved && len(v.set.Spec.Canaries) > 0 && findPod(v, runsCanary) != nil
 }
 
-// noteRestarts names the pods that restart under their present names.
-func noteRestarts(v *view, r *report) {
+// noteRestarts names each restart that give-back causes, with its reason.
+func noteRestarts(v *view, next *appsv1.StatefulSet, r *report) {
 	for _, s := range v.statefulPods.Items {
+		pod := findByName(v.pods.Items, s.Name)
+		// The rollout of a canary may not have reached the pod yet.
+		leavesCanary := runsCanary(v, &s) && pod != nil && pod.Labels[v1alpha1.LabelRevision] != v.set.Status.UpdateRevision
+		if leavesCanary {
+			r.addNote("Pod %s restarts with its data and the set's template%s, since a StatefulSet has no canary. To keep the version of %s, promote that canary first.",
+				s.Name, describeNewImages(pod, &next.Spec.Template.Spec), desiredIndex(v, s.Spec.Index).Canary)
+		}
+		isUpdated := leavesCanary || (isOutdated(v, &s) && !runsCanary(v, &s) && v.set.Spec.TrafficDrain == nil)
+		isRecreated := isUpdated && v.set.Spec.Update != v1alpha1.UpdateInPlaceIfPossible
 		switch {
-		case runsCanary(v, &s):
-			r.addNote("Pod %s leaves the canary %s, and restarts with the set's template and its data, once the policy approves.",
-				s.Name, desiredIndex(v, s.Spec.Index).Canary)
-		case isGated(v, &s):
-			r.addNote("Pod %s restarts with its data and without the readiness gate of spec.trafficDrain, once the policy approves.", s.Name)
+		case s.Spec.Incarnation > 0:
+			r.addNote("Pod %s restarts as %s with its data, since a StatefulSet has one name for each index.", s.Name, originalName(v, &s))
+		case isGated(v, &s) && !isRecreated:
+			r.addNote("Pod %s restarts with its data and without the readiness gate of spec.trafficDrain, which a StatefulSet does not set.", s.Name)
 		}
 	}
+}
+
+// describeNewImages returns the images that the spec would change in the Pod, as " (db:2 becomes db:1)", or "" if there is none.
+func describeNewImages(pod *corev1.Pod, spec *corev1.PodSpec) string {
+	var changes []string
+	for _, now := range pod.Spec.Containers {
+		for _, next := range spec.Containers {
+			if next.Name == now.Name && next.Image != now.Image {
+				changes = append(changes, now.Image+" becomes "+next.Image)
+			}
+		}
+	}
+	if len(changes) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(changes, ", ") + ")"
 }
 
 // beginRestart returns the next step towards a restart or a rename, or the zero step if none is needed. The set must have passed the checks.
@@ -67,7 +92,7 @@ func beginRestart(v *view) step {
 	swapped := swappedPods(v)
 	gated := findPod(v, isGated)
 	if canary == nil && len(swapped) == 0 && gated == nil {
-		return renameScaledInPVCs(v)
+		return prepareScaledInPVCs(v)
 	}
 	dropFields := patchWrites(v.set, func(set *v1alpha1.LiStatefulSet) {
 		set.Spec.Canaries = nil

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +14,8 @@ func withCanary() *view {
 	v := withSet()
 	edit(v.set, "{spec: {canaries: [{name: next}]}, status: {updateRevision: r1}}")
 	edit(&v.indexes.Items[0].Spec.Indices[1], "{canary: next, revision: r2}")
-	edit(&v.pods.Items[1], "{metadata: {labels: {assent.dev/revision: r2}}, spec: {subdomain: other}}")
+	edit(&v.pods.Items[1], "{metadata: {labels: {assent.dev/revision: r2}}, spec: {subdomain: other, containers: [{name: main, image: 'db:2'}]}}")
+	edit(v.set, "spec: {template: {spec: {containers: [{name: main, image: 'db:1'}]}}}")
 	return v
 }
 
@@ -25,7 +27,7 @@ func TestBeginRestart(t *testing.T) {
 	t.Run("a canary leaves", func(t *testing.T) {
 		v := withCanary()
 		_, notes := converted(t, giveBack{}, v)
-		require.Contains(t, notes, "db-2 leaves the canary next")
+		require.Regexp(t, `db-2 restarts .* \(db:2 becomes db:1\), since a StatefulSet has no canary. To keep the version of next`, notes)
 		require.Len(t, beginRestart(v).writes, 1)
 		v.set.Spec.Canaries = nil
 		require.Contains(t, beginRestart(v).waitsFor, "db-2 out of its canary")
@@ -37,6 +39,14 @@ func TestBeginRestart(t *testing.T) {
 		v.pods = withSet().pods
 		converted(t, giveBack{}, v)
 		require.True(t, beginRestart(v).isZero())
+	})
+	t.Run("a canary that has not reached its pod restarts none", func(t *testing.T) {
+		v := withCanary()
+		v.pods = withSet().pods
+		r := &report{}
+		_, err := giveBack{}.toJournal(v, r)
+		require.NoError(t, err)
+		require.NotContains(t, strings.Join(r.notes, "\n"), "Pod db-2")
 	})
 	t.Run("a gate goes", func(t *testing.T) {
 		v := withSet()

@@ -44,7 +44,7 @@ func rightsToRename(v *view) (needed []right) {
 		needed = []right{{"assent.dev", "statefulpods", "patch delete"}, {"assent.dev", "listatefulsets/finalizers", "update"}}
 	}
 	renamesPVCs := func(s *v1alpha1.StatefulPod) bool { return len(pvcRenames(v, s)) > 0 }
-	if slices.ContainsFunc(swapped, renamesPVCs) || len(scaledInRenames(v)) > 0 {
+	if slices.ContainsFunc(swapped, renamesPVCs) || len(scaledInRenames(v, scaledInData(v))) > 0 {
 		needed = append(needed, right{"", "persistentvolumeclaims", "create"}, right{"", pvResource, "get patch"})
 	}
 	return needed

@@ -144,13 +144,11 @@ func (m *move) beginMove(ctx context.Context, v *view) (bool, error) {
 			return false, m.printOnce("Waiting for " + m.waitsFor + ".")
 		}
 	}
-	// give-back causes such changes itself, and may have been interrupted since.
-	if m.commandName() == commandGiveBack && !m.DryRun && len(r.transient) > 0 {
+	// give-back waits for changes under way: it causes such changes itself, and may have been interrupted since.
+	waits := m.commandName() == commandGiveBack && len(r.transient) > 0
+	if waits {
 		r.refusals = r.lastingRefusals()
-		if len(r.refusals) == 0 && !canRemoveCanaries(v) {
-			m.waitsFor = "the set's changes to end: " + r.transient[0]
-			return false, errors.Join(m.printOnce("Waiting for the set's changes to end (see kubectl assent why "+m.Name+")."), m.rollBack(ctx, v))
-		}
+		r.addNote("The changes under way end first, with their own restarts (see kubectl assent why %s).", m.Name)
 	}
 	if len(r.refusals) > 0 {
 		m.begun = false
@@ -169,8 +167,15 @@ func (m *move) beginMove(ctx context.Context, v *view) (bool, error) {
 		}
 		return true, errors.Join(m.printOnce("Dry run: nothing is changed."), printManifests(m.Out, v, j.newOwner()))
 	}
+	if waits && !canRemoveCanaries(v) {
+		m.waitsFor = "the set's changes to end: " + r.transient[0]
+		return false, m.rollBack(ctx, v)
+	}
 	if s := beginRestart(v); !s.isZero() {
 		return false, m.runRestartStep(ctx, v, s)
+	}
+	if err := m.checkRights(ctx, rightsToRename(v)); err != nil {
+		return false, err
 	}
 	writes, err := j.storeWrites(v)
 	if err != nil {
@@ -192,7 +197,7 @@ func (m *move) runRestartStep(ctx context.Context, v *view, s step) error {
 	return m.runStep(ctx, s)
 }
 
-// withdrawRename removes the finalizer from a Pod that still waits for its approval. The context may have ended.
+// withdrawRename calls off the rename of a Pod that still waits for its approval. The context may have ended.
 func (m *move) withdrawRename(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()

@@ -25,7 +25,7 @@ import (
 func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	set := v.set
 	r.addNote("LiStatefulSet %s becomes a StatefulSet, guarded by policy %s. Its pods and PVCs get new labels and owners.", v.name, set.Spec.Policy)
-	r.addNote("No pod restarts, unless it is named below.")
+	r.addNote("give-back restarts only the pods that are named below, each once the policy approves.")
 	template, err := portableTemplate(v, r)
 	if err != nil {
 		return nil, err
@@ -40,10 +40,10 @@ func (giveBack) toJournal(v *view, r *report) (*journal, error) {
 	keepVariables(set, template, &next.Spec.Template.Spec, original, r)
 	checkOldOwner(v, set, r)
 	checkConsents(v, template, r)
-	noteRestarts(v, r)
+	noteRestarts(v, next, r)
 	checkSetPods(v, next, r)
 	checkScaledInPVCs(v, r)
-	j := &journal{Command: commandGiveBack, From: set.UID, StatefulSet: next}
+	j := &journal{Command: commandGiveBack, From: set.UID, StatefulSet: next, ScaledIn: scaledInData(v)}
 	if err := recordUnknownOfSet(v, template, j); err != nil {
 		return nil, fmt.Errorf("converting unknown fields: %w", err)
 	}

@@ -69,7 +69,7 @@ func TestTakeOverAndGiveBack(t *testing.T) {
 		"a canary and a traffic drain":        (*mover).givesBackACanary,
 		"a gap and a hostname":                (*mover).givesBackAGap,
 		"a swapped pod that was scaled in":    (*mover).givesBackAfterAScaleIn,
-		"a patched canary is undone":          (*mover).undoesCanaries,
+		"an undo takes back the last edit":    (*mover).undoesEdits,
 		"what others do meanwhile":            (*mover).isDisturbed,
 		"a pod that is not ready":             (*mover).takesOverAnUnreadyPod,
 	})
@@ -211,6 +211,15 @@ func (m *mover) consents(reasons ...string) {
 	m.run(command)
 }
 
+func (m *mover) givesBackWriteByWrite() {
+	for runs := 0; !m.oneWrite("give-back db"); runs++ {
+		require.Less(m, runs, 100)
+		if s := m.statefulSet(); s.UID != "" {
+			require.Equal(m, "default", s.Labels[v1alpha1.LabelPolicy], "no scale-in passes the policy after an interruption")
+		}
+	}
+}
+
 func (m *mover) givesBackACanary() {
 	m.create(&v1alpha1.LiStatefulSet{}, movedSet+`  trafficDrain: {}
   deletionProtection: true
@@ -224,9 +233,10 @@ func (m *mover) givesBackACanary() {
 	m.consents("spec.deletionProtection", "spec.restore", "spec.paused")
 	m.run(`kubectl patch lss db --type json -p '[{"op": "replace", "path": "/spec/canaries/0/patch", "value": "spec: {nodeSelector: {pool: none}}"}]'`)
 	wait.For(m, "the canary is stuck", func() bool { c := m.set().Status.Cause; return c != nil && c.Code == "pod.unschedulable" })
-	for runs := 0; !m.oneWrite("give-back db"); runs++ {
-		require.Less(m, runs, 100)
-	}
+	_, said, err := m.try("kubectl-assent give-back db --dry-run")
+	require.NoError(m, err, said)
+	require.Regexp(m, `(?s)db-0 restarts [^\n]*readiness gate.*db-1 restarts [^\n]*has no canary.*changes under way end first`, said)
+	m.givesBackWriteByWrite()
 	m.requireController("StatefulSet")
 	m.stable()
 	for _, name := range []string{"db-0", "db-1"} {
@@ -275,14 +285,14 @@ func (m *mover) givesBackAfterAScaleIn() {
 	m.create(&rbacv1.ClusterRole{}, `{metadata: {name: `+swapped+`}, rules: [{apiGroups: [""], resources: [persistentvolumes], verbs: [get, patch]}]}`)
 	m.create(&rbacv1.ClusterRoleBinding{}, fmt.Sprintf(`{metadata: {name: %s}, roleRef: {kind: ClusterRole, name: %[1]s}, subjects: [{kind: User, name: mover}]}`, swapped))
 	wait.For(m, "the right to move a PV", func() bool { _, _, err := m.try("kubectl-assent give-back db --dry-run"); return err == nil })
-	m.run("kubectl-assent give-back db")
+	m.givesBackWriteByWrite()
 	m.run(`kubectl patch statefulset db -p '{"spec":{"replicas":2}}'`)
 	wait.For(m, "both pods are ready", func() bool { return m.statefulSet().Status.ReadyReplicas == 2 })
 	require.Equal(m, swapped, m.run("kubectl get pvc data-db-1 -o jsonpath='{.spec.volumeName}'"))
 	require.Equal(m, "Bound Bound Bound", m.run("kubectl get pvc -o jsonpath='{.items[*].status.phase}'"))
 }
 
-func (m *mover) undoesCanaries() {
+func (m *mover) undoesEdits() {
 	m.create(&rbacv1.RoleBinding{}, `{metadata: {name: editor}, roleRef: {kind: ClusterRole, name: edit}, subjects: [{kind: User, name: mover}]}`)
 	m.create(&v1alpha1.LiStatefulSet{}, movedSet+`  canaries: [{name: next, indices: [1], patch: 'spec: {containers: [{name: main, image: "db:2"}]}'}]
 `)
@@ -295,6 +305,10 @@ func (m *mover) undoesCanaries() {
 	}
 	undo(`{"template":{"spec":{"nodeSelector":{"pool":"none"}}}}`)
 	require.Equal(m, "db:2", m.pod("db-1").Spec.Containers[0].Image)
+	undo(`{"canaries":[{"name":"next","indices":[1],"template":{"spec":{"nodeSelector":{"pool":"none"},"containers":[{"name":"main","image":"db:3"}]}}}]}`)
+	require.Equal(m, "db:2", m.pod("db-1").Spec.Containers[0].Image)
+	undo(`{"replicas":5}`) // there is no PV for the new pods
+	require.EqualValues(m, 2, m.set().Status.Replicas)
 	m.run(`kubectl patch lss db --type merge -p '{"spec":{"canaries":null}}'`)
 	undo(`{"canaries":[{"name":"bad","indices":[1],"patch":"spec: {nodeSelector: {pool: none}}"}]}`)
 	require.Empty(m, m.set().Spec.Canaries)

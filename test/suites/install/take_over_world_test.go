@@ -148,7 +148,8 @@ func (m *mover) crashing(args string) {
 // isGuarded reports whether the pods have an owner whose policy answers their evictions.
 func (m *mover) isGuarded() bool {
 	if s := m.statefulSet(); s.UID != "" {
-		return s.DeletionTimestamp == nil && s.Labels[v1alpha1.LabelPolicy] != ""
+		isHandedOver := s.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType
+		return s.DeletionTimestamp == nil && s.Labels[v1alpha1.LabelPolicy] != "" && isHandedOver
 	}
 	s := m.set()
 	return s.UID != "" && s.DeletionTimestamp == nil && !s.StandsIn()

@@ -170,6 +170,10 @@ func (w *Workload) revisionOf(pod *corev1.Pod) string {
 	if hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey]; w.statefulSet != nil && hash != "" {
 		return hash
 	}
+	// give-back labels the adopted pods so, before it ends OnDelete.
+	if s := w.statefulSet; s != nil && s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType && s.Status.CurrentRevision != "" {
+		return s.Status.CurrentRevision
+	}
 	return w.GetName()
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
 	"assent.dev/assent/operator/internal/model/copies"
@@ -145,6 +147,16 @@ func (i *instance) isRenamedByGiveBack() bool {
 	return slices.Contains(pod.Finalizers, FinalizerGiveBack) && i.op.Spec.Target.Revision == i.old.statefulPod.Spec.Revision
 }
 
+// noteRename adds the Pod to renaming if give-back has stopped it.
+func (snap *snapshot) noteRename(pod *corev1.Pod) {
+	if pod.DeletionTimestamp == nil || !slices.Contains(pod.Finalizers, FinalizerGiveBack) {
+		return
+	}
+	if index, ok := v1alpha1.IndexOf(pod.Labels); ok {
+		snap.renaming[indexKey{pod.Labels[v1alpha1.LabelSet], index}] = pod.Name
+	}
+}
+
 // applicationObstacle returns an obstacle from the application's own state: sets that disagree, a pause, another Operation's lock,
 // or a limit for the Operation's type.
 func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
@@ -157,6 +169,11 @@ func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 		if paused == v1alpha1.PausedAll || rolloutPaused {
 			return v1alpha1.Reason{Code: acmrequest.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, paused, i.set.PausedBy())}
 		}
+	}
+	// The index's PVs may be split between two names, so a later pod would miss some of them.
+	if pod := snap.renaming[i.indexKey()]; pod != "" {
+		return v1alpha1.Reason{Code: acmrequest.CodePodBusy, Message: fmt.Sprintf(
+			"give-back is renaming %s and its PVCs; if that command has ended, run it again: kubectl assent give-back %s", pod, i.op.Spec.Set)}
 	}
 	current := snap.lockOn(i.indexKey())
 	lockedByOther := current != nil && current.operation != i.op.Name

@@ -368,6 +368,21 @@ func TestPlan(t *testing.T) {
 		}
 	})
 
+	t.Run("an index is not scaled while give-back moves its volumes", func(t *testing.T) {
+		w := app().set("db", 1, "r1").running("db", "r1", 0)
+		w.Indexes[0].Spec.Indices[0].Presence = v1alpha1.Absent
+		w.addOperation("db", v1alpha1.ScaleIn, 1, "", 0)
+		stopped := w.Pods[0].DeepCopy()
+		stopped.Name = "db-0-i1"
+		stopped.Labels = map[string]string{v1alpha1.LabelSet: "db", v1alpha1.LabelIndex: "0"}
+		stopped.Finalizers = []string{FinalizerGiveBack}
+		stopped.DeletionTimestamp = new(metav1.Now())
+		w.Pods = append(w.Pods, *stopped)
+		require.Empty(t, asks(w.step()))
+		w.Pods = w.Pods[:1]
+		require.Len(t, asks(w.step()), 1)
+	})
+
 	t.Run("pause stops only new grants", func(t *testing.T) {
 		w := app().set("db", 2, "r1").running("db", "r1", 0).stage("db", "r2", 0)
 		dep := w.addOperation("db", v1alpha1.Deployment, 1, "r2", 0)

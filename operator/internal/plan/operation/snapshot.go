@@ -77,6 +77,8 @@ type snapshot struct {
 	// surplus is the cache of surplusOf.
 	surplus map[string]int
 	pvcs    map[string]*corev1.PersistentVolumeClaim
+	// renaming has the name of the Pod that give-back has stopped, by index. Its StatefulPod may be gone.
+	renaming map[indexKey]string
 	// rebuilding are the StatefulPods whose rebuild has started and not ended. preparesRebuild: the PVs of one are being retained.
 	rebuilding      []string
 	preparesRebuild bool
@@ -96,6 +98,7 @@ func newSnapshot(in Input) *snapshot {
 		revisions: map[string]*v1alpha1.Revision{}, swaps: map[indexKey][]*instance{}, growingPods: map[string]int32{}, limits: map[string]int32{},
 		inPlacePossible: map[[2]string]bool{}, pvcs: make(map[string]*corev1.PersistentVolumeClaim, len(in.PVCs)), unavailableIndices: map[string][]int32{},
 		uncreated: map[string]int{}, nodes: make(map[string]*corev1.Node, len(in.Nodes)), drainedNodes: map[string]*drainedNode{},
+		renaming: map[indexKey]string{},
 	}
 	for i := range in.PVCs {
 		snap.pvcs[in.PVCs[i].Name] = &in.PVCs[i]
@@ -184,6 +187,7 @@ func (snap *snapshot) joinStatefulPods(uids map[string]types.UID) {
 		if s := snap.statefulPods[p.Name]; s != nil && spodstate.Owned(s, p) {
 			snap.pods[p.Name] = snap.withTrueReadiness(p)
 		}
+		snap.noteRename(p)
 	}
 }
 
