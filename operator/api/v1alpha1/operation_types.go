@@ -338,7 +338,7 @@ type Reason struct {
 	// Author is Operator, ACM or Policy. A policy may give any code, also one of the system's. Earlier releases name no author.
 	// +optional
 	Author ReasonAuthor `json:"author,omitempty"`
-	// Kind is UnknownFact, Final, Floor, AwaitsRemoval, PDB or SecondPDB, if one of them applies.
+	// Kind is UnknownFact, Final, Floor, AwaitsAction, AwaitsRemoval, PDB or SecondPDB, if one of them applies.
 	// +optional
 	Kind ReasonKind `json:"kind,omitempty"`
 	// Subject names the one pod or PDB that the reason is about.
@@ -410,6 +410,8 @@ const (
 	KindUnknownFact ReasonKind = "UnknownFact"
 	// KindFinal: waiting does not help, since the application is as healthy as it can be.
 	KindFinal ReasonKind = "Final"
+	// KindAwaitsAction: the reason has a need, or will have one once another reason has ended.
+	KindAwaitsAction ReasonKind = "AwaitsAction"
 	// KindAwaitsRemoval: no pod runs the reason's members, and they count until a person removes them.
 	KindAwaitsRemoval ReasonKind = "AwaitsRemoval"
 	// KindFloor: the platform's floor gave the reason.

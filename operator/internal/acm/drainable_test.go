@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	acmv1 "assent.dev/assent/proto/acm/v1"
 )
@@ -23,6 +24,12 @@ func TestDrainPreviewOf(t *testing.T) {
 	require.NotEmpty(t, drainPreviewOf(decided(acmv1.Verdict_VERDICT_DEFER), nil).Failure)
 	require.Zero(t, drainPreviewOf(decided(acmv1.Verdict_VERDICT_APPROVE), nil))
 	require.Equal(t, []string{"leader.transfer"}, drainPreviewOf(decided(acmv1.Verdict_VERDICT_DEFER, reason), nil).Needs)
+
+	awaitsAction := &structpb.Struct{Fields: map[string]*structpb.Value{acmv1.DetailAwaitsAction: structpb.NewBoolValue(true)}}
+	handover := &acmv1.Reason{Code: "acme.handover", Details: awaitsAction}
+	lasting := drainPreviewOf(decided(acmv1.Verdict_VERDICT_DEFER, handover, reason), nil).LastingReasons()
+	require.Len(t, lasting, 1)
+	require.Equal(t, "a.b", lasting[0].Code)
 
 	denied := drainPreviewOf(decided(acmv1.Verdict_VERDICT_DENY, reason), nil)
 	require.Empty(t, denied.Needs)

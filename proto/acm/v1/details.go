@@ -4,6 +4,8 @@ package acmv1
 const (
 	// DetailMembers has the names of the members that a reason without a subject is about.
 	DetailMembers = "members"
+	// DetailAwaitsAction is true if the reason of a deferral has a need, or will have one once another reason has ended.
+	DetailAwaitsAction = "awaits_action"
 	// DetailAwaitsRemoval is true if no pod runs the reason's members, and they count until a person removes them.
 	DetailAwaitsRemoval = "awaits_removal"
 )

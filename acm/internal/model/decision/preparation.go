@@ -169,6 +169,17 @@ func (j Judgement) OnlyNeeds() bool {
 	return !slices.ContainsFunc(j.Reasons, func(r Reason) bool { return r.Need == nil })
 }
 
+// ReasonsWithActionsMarked returns the reasons. Those of a deferral that an action ends say so in their details.
+func (j Judgement) ReasonsWithActionsMarked() []Reason {
+	reasons := slices.Clone(j.Reasons)
+	for i := range reasons {
+		if r := &reasons[i]; j.Verdict == Defer && (r.Need != nil || r.Postponed) {
+			r.setDetail(acmv1.DetailAwaitsAction, true)
+		}
+	}
+	return reasons
+}
+
 // Withheld returns the defer without its needs.
 // It adds cap.preparing after the policy's reasons, unless the ACM has already given cap.full.
 func (j Judgement) Withheld(why string) Judgement {

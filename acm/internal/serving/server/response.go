@@ -65,7 +65,7 @@ func decisionOf(d *decision.Decision) *acmv1.Decision {
 	out := &acmv1.Decision{
 		DecisionId: d.ID, Operation: d.Operation, Pod: d.Pod,
 		Stage: acmv1.StageOf(string(d.Stage)), Verdict: acmv1.VerdictOf(string(d.Verdict)),
-		Reasons: reasonsOf(d.Reasons), Warnings: reasonsOf(d.Warnings), Parameters: d.Parameters,
+		Reasons: reasonsOf(d.ReasonsWithActionsMarked()), Warnings: reasonsOf(d.Warnings), Parameters: d.Parameters,
 		BundleRevision: d.BundleRevision, FactsVersion: d.FactsVersion, DenialToken: d.DenialToken, MaxPreparing: int32(d.MaxPreparing),
 		FactsAge: durationOrNil(d.FactsAge), ExpiresAfter: durationOrNil(d.ExpiresAfter), RetryAfter: durationOrNil(d.RetryAfter), RebuildChecked: d.RebuildChecked,
 	}

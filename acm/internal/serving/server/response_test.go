@@ -28,6 +28,17 @@ func TestResponse(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "c\uFFFD", seen.GetCollectors()[0].GetError())
 	})
+	t.Run("a deferral says which reasons wait for an action", func(t *testing.T) {
+		reasons := []decision.Reason{{Need: &decision.Need{Action: "flush"}}, {Postponed: true, Details: map[string]any{"a": "b"}}, {}}
+		marks := func(verdict decision.Verdict) (all []any) {
+			for _, r := range decisionOf(&decision.Decision{Judgement: decision.Judgement{Verdict: verdict, Reasons: reasons}}).GetReasons() {
+				all = append(all, r.GetDetails().AsMap()[acmv1.DetailAwaitsAction])
+			}
+			return all
+		}
+		require.Equal(t, []any{true, true, nil}, marks(decision.Defer))
+		require.Equal(t, []any{nil, nil, nil}, marks(decision.Deny), "nothing is prepared for a denied step")
+	})
 	t.Run("the largest set with the longest reason", func(t *testing.T) {
 		name := strings.Repeat("x", 63)
 		d := decision.Decision{

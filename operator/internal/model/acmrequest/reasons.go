@@ -19,6 +19,9 @@ func ReasonOf(r *acmv1.Reason) v1alpha1.Reason {
 	}
 	details := r.GetDetails().AsMap()
 	out.Members = strings.Join(acmv1.MembersIn(details), ",")
+	if details[acmv1.DetailAwaitsAction] == true {
+		out.Kind = v1alpha1.KindAwaitsAction
+	}
 	if details[acmv1.DetailAwaitsRemoval] == true {
 		out.Kind = v1alpha1.KindAwaitsRemoval
 	}

@@ -29,14 +29,11 @@ type Preview struct {
 	Denied bool
 	// ChangesIn is when the first planned hold ends, or when one begins after an approval; zero if the policy does not say.
 	ChangesIn time.Duration
-	// ownerHandsOver is true if the database's own operator moves its leader, which is no need of a rule. ForSet sets it.
-	ownerHandsOver bool
 }
 
-// ForSet adds what only the set shows. It drops the team's refusal of an outage, if the set's only pod gets a second one and so has none.
+// ForSet drops the team's refusal of an outage, if the set's only pod gets a second one and so has none.
 // A denial hides the deferrals. So this is only for a swap, whose stages the policy judges itself.
 func (p Preview) ForSet(set *v1alpha1.LiStatefulSet) Preview {
-	p.ownerHandsOver = workload.FactsOf(set).Owned
 	refusesOutage := func(r v1alpha1.Reason) bool { return r.Code == "restart.held" }
 	isSwapped := draining.Surges(set) && workload.Of(set).Creates()
 	if !isSwapped || !slices.ContainsFunc(p.Reasons, refusesOutage) {
@@ -121,18 +118,20 @@ func (p Preview) LastingReasons() []v1alpha1.Reason {
 	unexplainedNeeds := len(p.Needs)
 	for _, r := range p.Reasons {
 		switch {
+		case r.Kind == v1alpha1.KindAwaitsAction:
+			unexplainedNeeds = 0
 		case acmrequest.MeaningOf(r).OnlyOrders():
 			// This reason ends by itself in a drain, even without a need.
 		case acmrequest.PassesInHealthyDrain(r):
 			// This reason ends with a handover. All such reasons together count as only one of the needs.
-			unexplainedNeeds = min(unexplainedNeeds, p.needsBeside(r))
+			unexplainedNeeds = min(unexplainedNeeds, len(p.Needs)-1)
 		case isPlanned(r):
 			planned = append(planned, r)
 		default:
 			others = append(others, r)
 		}
 	}
-	// The protocol does not say which reason has which need. A reason has at most one, so counting is enough:
+	// Another ACM may not say which reasons wait for an action. A reason has at most one need, so
 	// if there is a need for each of the other reasons, preparations end them all.
 	if len(others) <= unexplainedNeeds {
 		return planned
@@ -153,18 +152,6 @@ func (p Preview) AgainstReplacement() v1alpha1.Reason {
 		}
 	}
 	return v1alpha1.Reason{}
-}
-
-// libraryHandovers are the library's codes whose need can only be leader.transfer. They have none while a team's preparation comes first.
-var libraryHandovers = []string{"leader.transfer_first", "shards.transfer_first"}
-
-// needsBeside returns how many of the needs are certainly not that of the handover.
-func (p Preview) needsBeside(handover v1alpha1.Reason) int {
-	hasNoOtherNeed := p.ownerHandsOver || slices.Contains(libraryHandovers, handover.Code)
-	if hasNoOtherNeed && !slices.Contains(p.Needs, "leader.transfer") {
-		return len(p.Needs)
-	}
-	return max(0, len(p.Needs)-1)
 }
 
 // obstacleWouldLast reports whether the operator's own obstacle would last in a drain. It is false if the reason has no code.

@@ -56,10 +56,13 @@ func deferred(needs int, codes ...string) Preview {
 	return p
 }
 
-// flushing returns a preview whose only need is a team's preparation.
-func flushing(codes ...string) Preview {
-	p := deferred(0, append(codes, "team.flush")...)
-	p.Needs = []string{"flush"}
+// awaiting adds reasons that wait for an action.
+func (p Preview) awaiting(codes ...string) Preview {
+	for _, code := range codes {
+		r := wrap.Reason(code)
+		r.Kind = v1alpha1.KindAwaitsAction
+		p.Reasons = slices.Insert(p.Reasons, 0, r)
+	}
 	return p
 }
 
@@ -72,7 +75,6 @@ func lagging(message string) drainability.Finding {
 }
 
 func TestOfPod(t *testing.T) {
-	owned := standIn(v1alpha1.Guards{Owners: &[]metav1.OwnerReference{{Kind: "Cluster", Name: "db"}}})
 	pdb := func(ends v1alpha1.ReasonEnd) v1alpha1.Reason {
 		return v1alpha1.Reason{Code: "cap.full", Kind: v1alpha1.KindPDB, Ends: ends}
 	}
@@ -88,9 +90,12 @@ func TestOfPod(t *testing.T) {
 		"handover_and_lag":            {preview: deferred(1, "caught_up.lagging", "leader.transfer_first"), want: "False Held caught_up.lagging"},
 		"own_preparation":             {preview: deferred(1, "team.evict_leaders"), want: "True Approved "},
 		"own_preparation_and_window":  {preview: deferred(1, "team.evict_leaders", "window.closed"), want: "False PlannedHold window.closed"},
-		"preparation_before_handover": {preview: flushing("leader.transfer_first"), want: "True Approved "},
-		"preparation_and_switchover":  {preview: flushing("cloudnative_pg.primary").ForSet(owned), want: "True Approved "},
-		"preparation_and_lag":         {preview: flushing("cloudnative_pg.primary", "cloudnative_pg.lagging").ForSet(owned), want: "False Held cloudnative_pg.lagging"},
+		"preparation_before_handover": {preview: deferred(1).awaiting("leader.transfer_first", "team.flush"), want: "True Approved "},
+		"preparation_and_switchover":  {preview: deferred(1, "cloudnative_pg.primary").awaiting("team.flush"), want: "True Approved "},
+		"preparation_and_lag":         {preview: deferred(1, "cloudnative_pg.primary", "cloudnative_pg.lagging").awaiting("team.flush"), want: "False Held cloudnative_pg.lagging"},
+		"two_rules_need_one_handover": {preview: deferred(1).awaiting("leader.transfer_first", "acme.handover"), want: "True Approved "},
+		"own_handover_and_lag":        {preview: deferred(1, "caught_up.lagging").awaiting("acme.handover"), want: "False Held caught_up.lagging"},
+		"own_handover_after_window":   {preview: deferred(0, "window.closed").awaiting("acme.handover"), want: "False PlannedHold window.closed"},
 		"owner_switches_over":         {preview: deferred(0, "cloudnative_pg.primary"), obstacle: pdb(v1alpha1.EndsByItself), want: "True Approved "},
 		"owners_pdb_never_opens":      {obstacle: pdb(v1alpha1.EndsWithDecision), want: "False Held cap.full"},
 		"owners_pdb_awaits_repair":    {obstacle: pdb(v1alpha1.EndsWithRepair), want: "False Held cap.full"},
