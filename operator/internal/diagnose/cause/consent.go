@@ -46,15 +46,8 @@ func (s situation) chooseData(otherwise Way) Way {
 		return otherwise.onlyIf("you have saved the data that the message is about").
 			withRisk(s.worstCost() + ". Nothing chooses which member's data stays")
 	}
-	var w Way
-	for i, pod := range pods {
-		s.pod = pod
-		if i == 0 {
-			w = deletePod(s)
-		} else {
-			w = w.followedBy(deletePod(s))
-		}
-	}
+	// They stop together. A new member that finds two clusters connects them, and Galera then aborts either one (gcomm, "conflicting prims").
+	w := s.deletePods(pods...)
 	names := strings.Join(pods, ", ")
 	w.Does = "if a new pod joins the others, and you have compared their data, restart " + names
 	return w.withRisk("all data that is only on " + names + " is lost")

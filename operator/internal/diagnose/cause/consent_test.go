@@ -62,7 +62,7 @@ func TestMembersThatGiveWay(t *testing.T) {
 	root := rootOf(in)
 	require.Equal(t, "there are several clusters", New(*in).Status().Message)
 	require.Empty(t, firstForEditor(root).Risk)
-	require.Equal(t, "kubectl delete pod db-1 -n shop && kubectl delete pod db-2 -n shop", riskyForEditor(root).Command)
+	require.Equal(t, "kubectl delete pod db-1 db-2 -n shop", riskyForEditor(root).Command, "db-1 must not return while db-2 runs its cluster")
 	require.Equal(t, "all data that is only on db-1, db-2 is lost", riskyForEditor(root).Risk)
 }
 

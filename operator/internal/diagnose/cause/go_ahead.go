@@ -3,6 +3,7 @@ package cause
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 
@@ -69,14 +70,20 @@ func (in *Input) isUnavailable(pod string) bool {
 	return slices.ContainsFunc(in.StatefulPods, func(p v1alpha1.StatefulPod) bool { return p.Name == pod && !p.Status.Available })
 }
 
-// deletePod returns the command that deletes one pod without an approval. If deletes need an approval, it first adds the annotation that confirms this one.
-func deletePod(s situation) Way {
-	w := newWay("delete "+s.pod+" yourself", s.kubectlCommand("delete", "pod", s.pod), s.rightTo("delete", "pods", s.pod))
+func deletePod(s situation) Way { return s.deletePods(s.pod) }
+
+// deletePods returns the command that deletes pods without an approval. If deletes need an approval, it first adds the annotation that confirms these.
+func (s situation) deletePods(pods ...string) Way {
+	w := newWay("delete "+strings.Join(pods, ", ")+" yourself", s.kubectlCommand(slices.Concat([]string{"delete", "pod"}, pods)...))
+	confirm := newWay(w.Does, s.kubectlCommand(slices.Concat([]string{"annotate", "--overwrite", "pod"}, pods, []string{v1alpha1.AnnotationConfirmDeletion + "=true"})...))
+	for _, pod := range pods {
+		w.Needs = append(w.Needs, s.rightTo("delete", "pods", pod))
+		confirm.Needs = append(confirm.Needs, s.rightTo("patch", "pods", pod))
+	}
 	if !guard.Targeted(s.Set) {
 		return w
 	}
-	confirm := s.kubectlCommand("annotate", "--overwrite", "pod", s.pod, v1alpha1.AnnotationConfirmDeletion+"=true")
-	return newWay(w.Does, confirm, s.rightTo("patch", "pods", s.pod)).followedBy(w)
+	return confirm.followedBy(w)
 }
 
 // retainingPVCs prefixes the way with a command that retains the PVCs, if the step is a scale-in that would delete them unchecked.

@@ -129,6 +129,9 @@ func (s situation) conditionCause(condition v1alpha1.MemberCondition) Cause {
 	if condition.Repair != "" {
 		a.endsWhen = "you " + condition.Repair
 	}
+	if other := s.conditionAgainstCommand(); other != nil {
+		a.endsWhen += "; no command is known to be safe while " + other.Sentence()
+	}
 	isAboutDisk := strings.HasPrefix(condition.Name, diskPrefix)
 	switch {
 	case condition.Name == needsRebuild:
@@ -159,11 +162,31 @@ func (s situation) awaitsUpdate() bool {
 
 // runRepair returns the command that the condition gives, run in the member's pod. It may ask for a secret, so it gets a terminal.
 func runRepair(s situation) Way {
-	if len(s.condition.Command) == 0 {
+	if len(s.condition.Command) == 0 || s.conditionAgainstCommand() != nil {
 		return Way{}
 	}
 	command := s.kubectlCommand("exec", "-it", s.pod) + " -- " + s.Shell.Words(s.condition.Command...)
-	return newWay(cmp.Or(s.condition.Repair, "repair "+s.pod), command, s.rightTo("create", "pods/exec", s.pod))
+	does, _, _ := strings.Cut(s.condition.Repair, "; see ") // what ends the wait has the link
+	return newWay(cmp.Or(does, "repair "+s.pod), command, s.rightTo("create", "pods/exec", s.pod))
+}
+
+// conditionAgainstCommand returns the condition of a member that needs another repair than the situation's command, or nil. A command is
+// tested only in the state that it repairs. Beside another fault it may do harm, such as opening a fenced member of a split cluster.
+func (s situation) conditionAgainstCommand() *v1alpha1.MemberCondition {
+	if len(s.condition.Command) == 0 {
+		return nil
+	}
+	all := s.memberConditions()
+	for i := range s.Siblings {
+		all = slices.Concat(all, s.Siblings[i].memberConditions())
+	}
+	for i, other := range all {
+		hasSameRepair := other.Name == s.condition.Name || slices.Equal(other.Command, s.condition.Command)
+		if !hasSameRepair && other.Ends != v1alpha1.ConditionEndsByItself {
+			return &all[i]
+		}
+	}
+	return nil
 }
 
 // editForCondition offers to edit the workload, for a condition that another configuration ends.

@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -91,6 +92,20 @@ func TestMemberCondition(t *testing.T) {
 		in.Set.Status.MemberConditions = append(in.Set.Status.MemberConditions, of("db-2", memoryAlarm))
 		require.Equal(t, "db-1 is joining", New(*in).Status().Message)
 		require.Equal(t, "db-2 has a memory alarm", New(*in).OwnCause("db-2", Step{}).Message)
+	})
+	t.Run("a command beside the condition of another member", func(t *testing.T) {
+		beside := func(other v1alpha1.MemberCondition) Cause {
+			in := rollout("quorum.majority").with(labeled, drained, reports(sealed))
+			in.Set.Status.MemberConditions = append(in.Set.Status.MemberConditions, of("db-2", other))
+			return rootOf(in)
+		}
+		for _, harmless := range []v1alpha1.MemberCondition{sealed, joining} {
+			require.Contains(t, firstForEditor(beside(harmless)).Command, "unseal", harmless.Name)
+		}
+		root := beside(memoryAlarm)
+		require.NotContains(t, strings.Join(commandsOf(root), "\n"), "unseal")
+		require.Equal(t, "you unseal it; no command is known to be safe while db-2 has a memory alarm", root.EndsWhen())
+		require.Equal(t, "kubectl delete pod db-0 -n shop", riskyForEditor(root).Command)
 	})
 	t.Run("a reason that names members", func(t *testing.T) {
 		noShards := v1alpha1.MemberCondition{
