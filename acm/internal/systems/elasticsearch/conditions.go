@@ -27,25 +27,28 @@ var (
 	}
 	diskFull = facts.Condition{
 		Name: "disk_full", Message: "could not write a copy of a shard to its disk", Ends: facts.EndsWithConfiguration,
-		Repair: "enlarge its volume, and then retry with POST _cluster/reroute?retry_failed=true",
+		Repair: "enlarge its volume, and then retry the allocation; see " + operations + "operation-cluster-reroute",
 	}
 	allocationFailed = facts.Condition{
 		Name: "allocation_failed", Message: "gets no copy of a shard whose allocation has failed too often", Ends: facts.EndsWithCommand,
-		Repair: "remove that cause, and retry the allocation; see https://www.elastic.co/docs/api/doc/elasticsearch/operation/operation-cluster-reroute",
+		Repair: "remove that cause, and retry the allocation; see " + operations + "operation-cluster-reroute",
 	}
 	allocationDisabled = facts.Condition{
 		Name: "allocation_disabled", Message: "gets no shards, since allocation is disabled", Ends: facts.EndsWithCommand,
-		Repair: "reset routing.allocation.enable of the cluster or the index",
+		Repair: "reset routing.allocation.enable of the cluster or the index; see " + operations + "operation-cluster-put-settings",
 	}
 	// No other setting can change meanwhile, so no node can be excluded.
 	readOnly = facts.Condition{
 		Name: "read_only", Message: "is the master of a cluster that is set to read-only", Ends: facts.EndsWithCommand,
-		Repair: "reset that setting, unless somebody still needs it",
+		Repair: "reset that setting, unless somebody still needs it; see " + operations + "operation-cluster-put-settings",
 	}
 	copying = facts.Condition{Name: "copying", Message: "is recovering copies of shards", Ends: facts.EndsByItself}
 )
 
-const enableAllocation = "cluster.routing.allocation.enable"
+const (
+	enableAllocation = "cluster.routing.allocation.enable"
+	operations       = "https://www.elastic.co/docs/api/doc/elasticsearch/operation/"
+)
 
 // readOnlySetting returns the name of the setting that makes the whole cluster read-only, or "". s may be nil.
 func (s *state) readOnlySetting() string {
@@ -128,7 +131,8 @@ func (c *Collector) conditionOfRefusal(k *cluster, id, address string) *facts.Co
 		return allocationFailed.With(failure)
 	}
 	condition := allocationDisabled.With("")
-	if k.state.settings.InEffect(enableAllocation) != nil {
+	// Beside "all", only the index's own setting can refuse, which goes before the cluster's (EnableAllocationDecider).
+	if value, isSet := k.state.settings.InEffect(enableAllocation).(string); isSet && !strings.EqualFold(value, "all") {
 		condition.Command = c.resetCommand(k, address, enableAllocation)
 	}
 	return condition

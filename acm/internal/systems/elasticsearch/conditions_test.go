@@ -80,6 +80,16 @@ func TestRefusedAllocation(t *testing.T) {
 			require.NotContains(t, found, "es-0")
 		})
 	}
+	t.Run("the cluster's setting is reset only if it refuses", func(t *testing.T) {
+		f := newYellowFake(t, "NODE_LEFT")
+		for value, hasCommand := range map[string]bool{"primaries": true, "none": true, "all": false} {
+			f.more = map[string]object{
+				"/_cluster/allocation/explain": {"can_allocate": "no", "node_allocation_decisions": []object{refusal(1, "enable")}},
+				"/_cluster/settings":           {enableAllocation: value},
+			}
+			require.Equal(t, hasCommand, f.collect(pods(2)).Members["es-1"].Condition.Command != nil, value)
+		}
+	})
 	t.Run("the login may not ask why", func(t *testing.T) {
 		f := newYellowFake(t, "NODE_LEFT")
 		f.says["/_cluster/allocation/explain"] = `{"error": {"type": "security_exception"}}`

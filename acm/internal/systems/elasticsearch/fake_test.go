@@ -175,7 +175,7 @@ func (f *fake) answer(i int, path string) object {
 	case "/_cluster/health":
 		return f.health
 	case "/_cluster/settings":
-		return object{"persistent": object{client.ExcludeByName: f.excluded}, "transient": object{}}
+		return object{"persistent": object{client.ExcludeByName: f.excluded}, "transient": f.more[path]}
 	}
 	if answer, known := f.more[path]; known {
 		return answer

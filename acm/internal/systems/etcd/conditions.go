@@ -14,7 +14,7 @@ import (
 var (
 	corrupted = facts.Condition{
 		Name: "corrupt", Message: "has other data than the majority, so the alarm CORRUPT stops all reads and writes", Ends: facts.EndsWithCommand,
-		Repair:     "remove that member, add it again with an empty volume, and run etcdctl alarm disarm",
+		Repair:     "replace that member; see " + guide + "data_corruption/",
 		CopyCounts: new(false), VoteCounts: new(false),
 	}
 	// The leader raises the alarm for member 0 if no majority has the same hash (server, corrupt.go, checkPeerHashes).
@@ -44,25 +44,26 @@ var (
 	}
 	quotaReachedByFreePages = facts.Condition{
 		Name: "no_space", Message: "refuses writes with the alarm NOSPACE, and defragmenting would make room", Ends: facts.EndsWithCommand,
-		Repair:  "defragment the members, which pauses one after another",
+		Repair:  "defragment the members, which pauses one after another; see " + guide + "maintenance/",
 		Command: []string{"etcdctl", "defrag", "--cluster", "--command-timeout=5m"},
 		Serves:  new(false),
 	}
 	// etcdctl alarm disarm clears every alarm (client/v3, AlarmDisarm), so the corrupt member would serve its data again.
 	quotaBesideCorruption = facts.Condition{
 		Name: "no_space", Message: "refuses writes with the alarm NOSPACE, and the cluster also has the alarm CORRUPT", Ends: facts.EndsWithCommand,
-		Repair: "replace the corrupt member first",
+		Repair: "replace the corrupt member first; see " + guide + "data_corruption/",
 		Serves: new(false),
 	}
 	alarmLeftArmed = facts.Condition{
 		Name: "no_space", Message: "refuses writes with the alarm NOSPACE, although the databases have room again", Ends: facts.EndsWithCommand,
-		Repair:  "disarm the alarm",
+		Repair:  "disarm the alarm; see " + guide + "maintenance/",
 		Command: []string{"etcdctl", "alarm", "disarm"},
 		Serves:  new(false),
 	}
 )
 
 const (
+	guide = "https://etcd.io/docs/v3.6/op-guide/"
 	// cutOffAfter is longer than a start or an election, after which a member does not know the leader either.
 	cutOffAfter = 15 * time.Second
 	// roomyShare is the share of its quota up to which a database has room. A write that would pass the quota raises the alarm.

@@ -21,11 +21,12 @@ var (
 	donating   = facts.Condition{Name: "donor", Message: "is the donor of a state transfer", Ends: facts.EndsByItself}
 
 	desynced = facts.Condition{
-		Name: "desynced", Message: "is desynced by wsrep_desync", Ends: facts.EndsWithCommand, Repair: "turn wsrep_desync off, unless a backup still runs",
+		Name: "desynced", Message: "is desynced by wsrep_desync", Ends: facts.EndsWithCommand,
+		Repair: "turn wsrep_desync off, unless a backup still runs; see " + variables + "#wsrep_desync",
 	}
 	rejectsQueries = facts.Condition{
 		Name: "rejects_queries", Message: "rejects all queries by wsrep_reject_queries", Ends: facts.EndsWithCommand,
-		Repair: "let it accept queries, unless its maintenance still runs",
+		Repair: "let it accept queries, unless its maintenance still runs; see " + variables + "#wsrep_reject_queries",
 	}
 	// A member never reconnects from this state. It gets a state transfer when it starts.
 	disconnected = facts.Condition{
@@ -54,7 +55,10 @@ var (
 	}
 )
 
-const resettingQuorum = "https://mariadb.com/docs/galera-cluster/high-availability/resetting-the-quorum-cluster-bootstrap"
+const (
+	resettingQuorum = "https://mariadb.com/docs/galera-cluster/high-availability/resetting-the-quorum-cluster-bootstrap"
+	variables       = "https://mariadb.com/docs/galera-cluster/reference/galera-cluster-system-variables"
+)
 
 // component is what the pods with data report about the primary component.
 type component struct {
@@ -101,9 +105,16 @@ func longestHistory(answers map[string]ask.Answer[member]) (uuid string) {
 	return uuid
 }
 
-// receivesState reports whether a server that takes clients is in the state JOINER.
+// receivesState reports whether a server that takes clients is in the state JOINER. MariaDB calls its component non-Primary meanwhile
+// (Wsrep_server_service::log_state_change).
 func receivesState(status map[string]string) bool {
-	return strings.HasPrefix(status["wsrep_local_state_comment"], "Joining") || status["wsrep_local_state_comment"] == "Joiner"
+	state := status["wsrep_local_state_comment"]
+	return (strings.HasPrefix(state, "Joining") || state == "Joiner") && !transferHasFailed(status)
+}
+
+// transferHasFailed reports whether a state transfer, or its request, has failed. Such a state begins with "Joining" too (Galera, replicator_smm_stats.cpp).
+func transferHasFailed(status map[string]string) bool {
+	return strings.HasSuffix(status["wsrep_local_state_comment"], " failed")
 }
 
 // conditionOf returns the most important condition of a pod's member, or nil.
@@ -115,11 +126,13 @@ func (c component) conditionOf(a ask.Answer[member]) *facts.Condition {
 		return joining.With("")
 	case a.Value.status["wsrep_local_state_comment"] == "": // no server runs, or one without Galera
 		return nil
+	case receivesState(a.Value.status):
+		return joining.With("")
 	case a.Value.status["wsrep_cluster_status"] == primary && a.Value.status["wsrep_connected"] == on:
 		return c.conditionInside(a.Value.status)
 	case !c.serves:
 		return nonPrimary.With("")
-	case a.Value.status["wsrep_connected"] == on:
+	case a.Value.status["wsrep_connected"] == on && !transferHasFailed(a.Value.status):
 		return cutOff.With("")
 	}
 	return disconnected.With("its state is " + a.Value.status["wsrep_local_state_comment"])
@@ -130,8 +143,6 @@ func (c component) conditionOf(a ask.Answer[member]) *facts.Condition {
 func (c component) conditionInside(status map[string]string) *facts.Condition {
 	state := status["wsrep_local_state_comment"]
 	switch {
-	case receivesState(status):
-		return joining.With("")
 	case status["wsrep_cluster_state_uuid"] == client.NoHistory:
 		return noHistory.With("")
 	case isServing(status) && c.history != "" && status["wsrep_cluster_state_uuid"] != c.history:

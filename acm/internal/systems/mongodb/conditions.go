@@ -32,7 +32,7 @@ var (
 	}
 	notAMember = facts.Condition{
 		Name: "not_a_member", Message: "is no member of the replica set", Ends: facts.EndsWithCommand,
-		Repair: "add it with rs.add() on the primary, or scale it in", CopyCounts: new(false),
+		Repair: "add it to the replica set, or scale it in; see https://www.mongodb.com/docs/manual/tutorial/expand-replica-set/", CopyCounts: new(false),
 	}
 	cannotJoin = facts.Condition{
 		Name: "cannot_join", Message: "has been cut off from the primary for two minutes", Ends: facts.EndsWithConfiguration,

@@ -22,7 +22,8 @@ var (
 		CopyCounts: new(false),
 	}
 	outsideGroup = facts.Condition{
-		Name: "outside_group", Message: "is not in its group", Ends: facts.EndsWithCommand, Repair: "let it join the group again",
+		Name: "outside_group", Message: "is not in its group", Ends: facts.EndsWithCommand,
+		Repair:     "let it join the group again; see " + manual + "group-replication-responses-failure-exit.html",
 		CopyCounts: new(false), VoteCounts: new(false),
 	}
 	diverged = facts.Condition{

@@ -16,7 +16,7 @@ var (
 
 	replicationStopped = facts.Condition{
 		Name: "replication_stopped", Message: "has stopped replicating", Ends: facts.EndsWithCommand,
-		Repair: "start its replication, unless somebody has stopped it on purpose",
+		Repair: "start its replication, unless somebody has stopped it on purpose; see " + manual + "start-replica.html",
 	}
 	// Skipping the transaction would hide that rows are missing.
 	needsRebuild = facts.Condition{
@@ -26,7 +26,7 @@ var (
 	// The replica may have data that its source lacks, so no command is known to be safe.
 	replicationError = facts.Condition{
 		Name: "replication_error", Message: "has stopped replicating", Ends: facts.EndsWithCommand,
-		Repair: "read the error in SHOW REPLICA STATUS, remove its cause, and run START REPLICA", CopyCounts: new(false),
+		Repair: "read the error in SHOW REPLICA STATUS, remove its cause, and start its replication; see " + manual + "start-replica.html", CopyCounts: new(false),
 	}
 	loginRefused = facts.Condition{
 		Name: "login_refused", Message: "cannot log in to its source", Ends: facts.EndsWithCommand,

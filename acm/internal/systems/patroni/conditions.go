@@ -18,7 +18,7 @@ var (
 
 	paused = facts.Condition{
 		Name: "paused", Message: "has a paused Patroni, which neither starts PostgreSQL nor fails over", Ends: facts.EndsWithCommand,
-		Repair: "resume Patroni, once the maintenance is over",
+		Repair: "resume Patroni, once the maintenance is over; see https://patroni.readthedocs.io/en/latest/pause.html",
 	}
 	// Unless it is paused itself, Patroni resumes the replay within loop_wait (handle_parameter_change).
 	replayPaused = facts.Condition{
@@ -35,7 +35,7 @@ var (
 	}
 	notStreaming = facts.Condition{
 		Name: "not_streaming", Message: "does not stream from the leader, and replays nothing", Ends: facts.EndsWithCommand,
-		Repair:     "remove the cause that its log names; if the WAL that it requests has been removed, rebuild it or run patronictl reinit",
+		Repair:     "remove the cause that its log names; if the WAL that it requests has been removed, rebuild it",
 		CopyCounts: new(false),
 	}
 )

@@ -26,7 +26,7 @@ var (
 	}
 	replayPaused = facts.Condition{
 		Name: "replay_paused", Message: "has paused its replay of WAL", Ends: facts.EndsWithCommand,
-		Repair:  "resume its replay, unless somebody has paused it on purpose",
+		Repair:  "resume its replay, unless somebody has paused it on purpose; see https://www.postgresql.org/docs/current/functions-admin.html#FUNCTIONS-RECOVERY-CONTROL",
 		Command: []string{"psql", "-U", "postgres", "-c", "SELECT pg_wal_replay_resume()"},
 	}
 	// Resuming would shut this server down ("Administrator's Overview" in that chapter).

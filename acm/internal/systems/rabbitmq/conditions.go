@@ -12,7 +12,7 @@ import (
 var (
 	ownCluster = facts.Condition{
 		Name: "own_cluster", Message: "runs a cluster of its own", Ends: facts.EndsWithCommand,
-		Repair:     "if it has lost its data, run rabbitmqctl stop_app on it, forget_cluster_node on another node, and reset on it; then delete its pod",
+		Repair:     "reset it if it has lost its data, which deletes its queues, and let it join again; see https://www.rabbitmq.com/docs/clustering#removing-nodes",
 		CopyCounts: new(false), VoteCounts: new(false),
 	}
 	partitioned = facts.Condition{
@@ -33,7 +33,7 @@ var (
 	// A node that starts is still listed as drained for a moment, so this condition proves nothing.
 	inMaintenance = facts.Condition{
 		Name: "maintenance", Message: "is in maintenance mode", Ends: facts.EndsWithCommand,
-		Repair: "revive it", Command: []string{"rabbitmq-upgrade", "revive"},
+		Repair: "revive it; see https://www.rabbitmq.com/docs/upgrade#maintenance-mode", Command: []string{"rabbitmq-upgrade", "revive"},
 	}
 	copying = facts.Condition{
 		Name: "copying", Message: "is copying a queue", Ends: facts.EndsByItself,
