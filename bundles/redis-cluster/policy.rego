@@ -71,7 +71,7 @@ defer contains r if {
 	count(moving) > 0
 	r := {
 		"code": "redis_cluster.slots_move",
-		"message": sprintf("slots are migrating on %s; if the migration is stuck: redis-cli --cluster fix", [concat(", ", moving)]),
+		"message": sprintf("slots are migrating on %s; if the migration is stuck, see https://redis.io/docs/latest/commands/cluster-setslot/", [concat(", ", moving)]),
 	}
 }
 
@@ -108,6 +108,7 @@ defer contains object.union(r, single_copy_setting) if {
 	takes_a_copy_away
 	not may_pause
 	some shard in unreplicated_shards
+	not waits_for_reshard(shard)
 	r := {
 		"code": "redis_cluster.only_copy",
 		"message": sprintf(
@@ -115,6 +116,12 @@ defer contains object.union(r, single_copy_setting) if {
 			[shard, input.operation.pod],
 		),
 	}
+}
+
+# redis_cluster.still_needed holds the step, and says how to move the slots. One replica or a setting would not let the master go.
+waits_for_reshard(shard) if {
+	scales_in_running_node
+	shard in shards_that_need_pod
 }
 
 # METADATA

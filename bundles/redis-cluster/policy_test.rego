@@ -207,6 +207,10 @@ test_an_emptied_master_leaves_a_cluster_without_replicas if {
 	testing.expect(wanting(4, drain), "defer", {"redis_cluster.only_copy"})
 }
 
+test_a_master_that_is_scaled_in_is_only_told_to_move_its_slots if {
+	testing.expect(judge(three_masters(scale_in(2))), "defer", {"redis_cluster.still_needed"})
+}
+
 test_a_master_becomes_a_replica_before_it_goes_for_good if {
 	led := object.union(seventh, {"shards": {"0-5460": {"leader": name(6)}}})
 	d := on("steady", object.union(led, scale_in(6)))
