@@ -219,6 +219,25 @@ defer contains r if {
 }
 
 # METADATA
+# title: The third voter keeps its vote when it is scaled in
+# description: The voting configuration does not shrink from three by itself.
+# custom:
+#   codes: [elasticsearch.absent_voter]
+# related_resources:
+#   - ref: https://www.elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting
+warn contains r if {
+	input.operation.type == "scale-in"
+	input.operation.leaves == true
+	input.target.member.voter == true
+	not data.acm.checks.stop.whole
+	count([name | some name, _ in data.facts.members; is_master_eligible(name)]) <= 3
+	r := {
+		"code": "elasticsearch.absent_voter",
+		"message": sprintf("%s keeps its vote, and holds later steps until you remove that; kubectl assent why then says how", [input.operation.pod]),
+	}
+}
+
+# METADATA
 # title: Tiers are updated from the coldest to the hottest
 # description: >
 #   Data moves from hot nodes to colder ones, and never to a node of an older version. The master goes last whatever its

@@ -361,6 +361,12 @@ test_a_node_that_is_down_may_have_what_is_missing if {
 	"drained.leaderless" in on("red", gone).codes
 }
 
+test_a_scale_in_names_the_vote_that_stays if {
+	"elasticsearch.absent_voter" in notes("green", scale_in("es-2"))
+	not "elasticsearch.absent_voter" in notes("green", object.union(scale_in("es-2"), {"members": {"es-3": {"role": "follower"}}}))
+	not "elasticsearch.absent_voter" in notes("green", deploy("es-2"))
+}
+
 test_a_node_that_stays_is_told_to_be_excluded if {
 	notes("es3_drained", deploy("es-3")) == {"elasticsearch.excluded"}
 	notes("es3_drained", scale_in("es-3")) == set()

@@ -45,7 +45,7 @@ deny contains r if {
 	data.facts.raw.mysql.single_primary == false
 	r := {
 		"code": "mysql.multi_primary",
-		"message": "the group allows several primaries, and this policy is for one; run SELECT group_replication_switch_to_single_primary_mode()",
+		"message": "the group allows several primaries, and this policy is for one; see https://dev.mysql.com/doc/refman/8.4/en/group-replication-changing-group-mode.html",
 		"retry_after": 60,
 	}
 }

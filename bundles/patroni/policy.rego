@@ -83,7 +83,7 @@ defer contains r if {
 	count(astray) > 0
 	r := {
 		"code": "patroni.wrong_timeline",
-		"message": sprintf("not following the leader's timeline: %s; if that lasts, copy the data again with patronictl reinit", [concat(", ", astray)]),
+		"message": sprintf("not following the leader's timeline: %s; if that lasts, rebuild it from the leader", [concat(", ", astray)]),
 	}
 }
 

@@ -28,6 +28,9 @@ warn contains r if {
 	slot := data.facts.raw.postgresql.slots[input.operation.pod]
 	r := {
 		"code": "postgresql.slot_stays",
-		"message": sprintf("the slot of %s keeps the log without limit; once the pod is gone, run on its primary: SELECT pg_drop_replication_slot('%s')", [input.operation.pod, slot]),
+		"message": sprintf(
+			"the slot of %s keeps the log without limit; once the pod is gone, drop the slot %s on its primary: %s",
+			[input.operation.pod, slot, "https://www.postgresql.org/docs/current/warm-standby.html#STREAMING-REPLICATION-SLOTS"],
+		),
 	}
 }

@@ -121,7 +121,7 @@ deny contains r if {
 	r := {
 		"code": "rabbitmq.two_clusters",
 		"message": sprintf(
-			"%s has lost its data and runs a cluster of its own; on it: rabbitmqctl stop_app; on another: rabbitmqctl forget_cluster_node %s; on it: rabbitmqctl reset; then delete its pod%s",
+			"%s has lost its data and runs a cluster of its own; reset %s, and let it join again: https://www.rabbitmq.com/docs/clustering#removing-nodes%s",
 			[pod, node, reset_warning(pod)],
 		),
 		"retry_after": 60,
@@ -129,7 +129,7 @@ deny contains r if {
 }
 
 # A reset may cost data. A node that the others do not list may never have been one of them.
-reset_warning(pod) := ". But if it belongs to a second cluster, a reset deletes its queues: give that cluster an application of its own" if {
+reset_warning(pod) := "; but if it belongs to a second cluster, a reset deletes its queues: give that cluster an application of its own" if {
 	data.facts.members[pod].voter == false
 } else := ""
 

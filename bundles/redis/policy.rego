@@ -169,9 +169,26 @@ defer contains r if {
 	data.acm.checks.quorum.absent_voter_leaves
 	r := {
 		"code": "redis.absent_voter",
-		"message": sprintf("%s is down and still registered; it gets time to return, unless you remove it: SENTINEL RESET redis on each Sentinel", [input.operation.pod]),
+		"message": sprintf("%s is down and still registered; it gets time to return, unless you %s", [input.operation.pod, forget_sentinel]),
 	}
 }
+
+# METADATA
+# title: A Sentinel that is scaled in stays known to the others
+# description: Sentinels never forget one by themselves, so it counts for each majority.
+# custom:
+#   codes: [redis.absent_voter]
+# related_resources:
+#   - ref: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
+warn contains r if {
+	input.operation.type == "scale-in"
+	input.operation.leaves == true
+	input.target.member.voter == true
+	not data.acm.checks.stop.whole
+	r := {"code": "redis.absent_voter", "message": sprintf("%s counts as a Sentinel that is down, until you %s", [input.operation.pod, forget_sentinel])}
+}
+
+forget_sentinel := "let the Sentinels forget it: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/#adding-or-removing-sentinels"
 
 approve if acm.clear
 

@@ -293,3 +293,11 @@ test_a_master_still_hands_over_when_the_sentinels_quorum_is_overridden if {
 	overridden := {"raw": {"redis": {"quorum": 3}}, "disabled": {"redis.quorum": {}}}
 	testing.expect(on(well, object.union_n([deploy("redis-0"), with_agent, overridden])), "defer", {"leader.transfer_first"})
 }
+
+test_a_scale_in_names_the_sentinel_that_stays if {
+	every type, wanted in {"scale-in": true, "deployment": false} {
+		w := testing.world(object.union_n([{"application": "redis"}, testing.recorded(well), {"operation": {"type": type, "pod": "redis-2"}}]))
+		said := policy.warn with input as w.input with data.facts as w.facts
+		("redis.absent_voter" in {r.code | some r in said}) == wanted
+	}
+}

@@ -29,7 +29,10 @@ warn contains r if {
 	input.operation.leaves == true
 	not data.acm.checks.stop.whole
 	has_integrated_storage
-	r := {"code": "vault.stays_peer", "message": sprintf("%s stays a Raft peer; once its pod is gone: vault operator raft remove-peer ID", [input.operation.pod])}
+	r := {
+		"code": "vault.stays_peer",
+		"message": sprintf("%s stays a Raft peer; once its pod is gone, remove it: https://developer.hashicorp.com/vault/docs/commands/operator/raft", [input.operation.pod]),
+	}
 }
 
 # METADATA
