@@ -61,6 +61,7 @@ func TestMembersThatGiveWay(t *testing.T) {
 	in.Set.Status.MemberConditions = []v1alpha1.MemberCondition{of("db-1", apart), of("db-2", apart)}
 	root := rootOf(in)
 	require.Equal(t, "there are several clusters", New(*in).Status().Message)
+	require.Equal(t, "there are several clusters", New(*in).RootCause("db-1", Step{}).Message, "an idle member leads to the same choice")
 	require.Empty(t, firstForEditor(root).Risk)
 	require.Equal(t, "kubectl delete pod db-1 db-2 -n shop", riskyForEditor(root).Command, "db-1 must not return while db-2 runs its cluster")
 	require.Equal(t, "all data that is only on db-1, db-2 is lost", riskyForEditor(root).Risk)

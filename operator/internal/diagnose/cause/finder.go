@@ -255,6 +255,13 @@ func (f *Finder) OwnCause(pod string, step Step) Cause {
 
 // RootCause returns the cause that has to be resolved first for the pod's step to go on.
 func (f *Finder) RootCause(pod string, step Step) Cause {
+	// A member that would give way has no repair of its own. The held step has the choice, and its commands.
+	choosesAbout := func(held Step) bool { return slices.Contains(f.situationOf(held.Pod, held).membersThatGiveWay(), pod) }
+	if step.Operation == nil && f.faults[pod].Code == CodeMemberCondition {
+		if at := slices.IndexFunc(f.samples, choosesAbout); at >= 0 {
+			return f.traceStep(f.samples[at])
+		}
+	}
 	if step.Operation == nil || step.State.InFlight() {
 		if fault := f.faultOfReplacement(step); fault.Subject != "" {
 			return fault
