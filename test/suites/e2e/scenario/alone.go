@@ -50,6 +50,13 @@ func (l Labeled) Application() Application {
 	return a
 }
 
+// withChange is the sample with one more replacement in its text.
+func (l Labeled) withChange(old, replacement string) Labeled {
+	changes := l.changes
+	l.changes = func(h *here) [][2]string { return append(changes(h), [2]string{old, replacement}) }
+	return l
+}
+
 // Nodes are enough for each pod to have its own.
 func (l Labeled) Nodes() []localnode.Node {
 	if l.sharded {

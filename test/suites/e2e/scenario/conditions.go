@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -35,8 +34,8 @@ func Troubles(expiredDir, renewedDir string) []Trouble {
 		{"no_space", labeledSample("etcd").unreadyAtSmallQuota(), func(r *Run) []Life {
 			return []Life{{"the label", r.labelAlone, 0}, {"a release raises the quota, one member at a time", r.raisesQuota, 0}}
 		}},
-		{"without_pod", labeledSample("nats").sharingNodes(), func(r *Run) []Life {
-			return []Life{{"the label", r.labelAlone, 0}, {"servers that were scaled in are named", r.namesPeersWithoutPod, 3}}
+		{"without_pod", labeledSample("nats").withSystemAccount(), func(r *Run) []Life {
+			return []Life{{"the label", r.labelForTeam, 0}, {"servers that were scaled in are named, and removed", r.removesPeersWithoutPod, 0}}
 		}},
 		{"sealed", labeledSample("vault").readyWhileSealed(keys), func(r *Run) []Life {
 			unseals := func(ctx context.Context) error { return r.unsealsBetweenDrains(ctx, keys) }
@@ -145,15 +144,11 @@ func (r *Run) unsealsBetweenDrains(ctx context.Context, keys *load.Vault) error 
 	return errors.Join(r.settles(ctx, "uncordon "+secondNode), r.checkStops(2, standbys[1]), r.writesOn(ctx))
 }
 
-// unsealAsTold runs what the first command of why would run in the pod. Local nodes offer no terminal, so it runs beside the pod, and gets
-// the key as an argument.
+// unsealAsTold runs the first command of why beside the pod, with the key as an argument.
 func (r *Run) unsealAsTold(ctx context.Context, told toldCause, pod, key string) error {
-	if len(told.WaysOut) == 0 {
-		return errors.New("why gives no command")
-	}
-	exec, inPod, _ := strings.Cut(told.WaysOut[0].Command, " -- ")
-	if !strings.HasPrefix(exec, "kubectl exec -it "+pod) {
-		return fmt.Errorf("the first command is %q, want kubectl exec -it %s", told.WaysOut[0].Command, pod)
+	inPod, err := told.commandInPod(pod)
+	if err != nil {
+		return err
 	}
 	dir, err := servers.Dir("vault")
 	if err != nil {

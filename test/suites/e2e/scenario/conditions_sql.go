@@ -21,6 +21,9 @@ func SQLTroubles() []Trouble {
 		{"joining", labeledSample("galera").readyWhileCopying(), func(r *Run) []Life {
 			return []Life{{"the label", r.labelAlone, 0}, {"a member that copies its data only needs time", r.waitsForJoiner, 1}}
 		}},
+		{"own_cluster", labeledSample("galera").withThreeClusters(), func(r *Run) []Life {
+			return []Life{{"the members without rows give way, and the release joins them", r.joinsClusters, 0}}
+		}},
 		{"stopped", labeledSample("mysql-replication"), func(r *Run) []Life {
 			return []Life{
 				{"the label", r.allowRebuilds, 0},
@@ -113,6 +116,32 @@ func (r *Run) advisesWaiting(ctx context.Context) error {
 	return errors.Join(err, r.showWhy(ctx, ""), r.checkStops(1, joiner))
 }
 
+// withThreeClusters is Galera with a script that begins a cluster in each pod, until its template has JOINS. Its update strategy is that of
+// most charts.
+func (l Labeled) withThreeClusters() Labeled {
+	l.tune = func(set *appsv1.StatefulSet) {
+		set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType}
+		server := &set.Spec.Template.Spec.Containers[0]
+		server.Args[0] = `test -n "$JOINS" || begin=--wsrep-new-cluster` + "\n" + server.Args[0]
+	}
+	return l
+}
+
+// joinsClusters begins with the label, since the rows cannot be read back from each member before the end. Only galera-0 has the table.
+func (r *Run) joinsClusters(ctx context.Context) error {
+	r.outage = true
+	if err := r.labelForTeam(ctx); err != nil {
+		return err
+	}
+	if err := r.kubectl(ctx, "set env statefulset galera JOINS=yes"); err != nil {
+		return err
+	}
+	if err := r.takeRisk(ctx, "galera-0 is at", "delete pod galera-1", "only on galera-1, galera-2 is lost"); err != nil {
+		return err
+	}
+	return errors.Join(r.finishesRollout(ctx), r.checkStops(3, "galera-0"), r.isStillGuarded(ctx))
+}
+
 // showsCondition waits until the set's status has a member's condition with that name.
 func (r *Run) showsCondition(ctx context.Context, name string) error {
 	return r.shows(ctx, []string{"get", "lss", "--output=jsonpath={.items[*].status.memberConditions[*].name}"}, name)
@@ -171,15 +200,12 @@ func (r *Run) endsDrain(ctx context.Context, node string) error {
 	return r.settles(ctx, "drain "+node+" --timeout="+longestPart.String(), "uncordon "+node)
 }
 
-// runSQLAsTold runs what the first command of why would run in the pod. Local nodes offer no terminal, so it runs beside the pod, and gets
-// the address and the password as arguments. The PATH of the test's shell lacks Debian's client.
+// runSQLAsTold runs the first command of why beside the pod, with the address and the password as arguments. The PATH of the test's shell
+// lacks Debian's client.
 func (r *Run) runSQLAsTold(ctx context.Context, told toldCause, pod string) error {
-	if len(told.WaysOut) == 0 {
-		return errors.New("why gives no command")
-	}
-	exec, inPod, _ := strings.Cut(told.WaysOut[0].Command, " -- ")
-	if !strings.HasPrefix(exec, "kubectl exec -it "+pod) {
-		return fmt.Errorf("the first command is %q, want kubectl exec -it %s", told.WaysOut[0].Command, pod)
+	inPod, err := told.commandInPod(pod)
+	if err != nil {
+		return err
 	}
 	host, _, _ := strings.Cut(r.rec.Addresses(r.app.Port)[pod], ":")
 	return r.shell(ctx, "/usr/bin/"+strings.Replace(inPod, " -p ", " -p"+password+" -h "+host+" ", 1))

@@ -187,6 +187,8 @@ type Run struct {
 	// extraElections is how many leaders beyond one the present life may stop.
 	extraElections int
 	resumed        Resumed
+	// whyFlags say who asks why. Without them an administrator does.
+	whyFlags string
 	// restarted counts the pods that the take-over or the way back restarted.
 	restarted int
 	// parts of a life that have run.

@@ -39,16 +39,62 @@ func (r *Run) showWhy(ctx context.Context, flags string) error {
 	return err
 }
 
+// labelForTeam labels the set. From then on, a user with the role edit asks why, and runs its commands.
+func (r *Run) labelForTeam(ctx context.Context) error {
+	r.whyFlags = asTeam
+	return errors.Join(r.kubectl(ctx, "create rolebinding team --clusterrole=edit --user=team"), r.labelAlone(ctx))
+}
+
+// wayWith returns the index of the first command that has the text, or -1.
+func (c toldCause) wayWith(text string) int {
+	return slices.IndexFunc(c.WaysOut, func(w v1alpha1.WayOut) bool { return strings.Contains(w.Command, text) })
+}
+
 // awaitFinding waits until the code or the message of the cause has the finding.
-func (r *Run) awaitFinding(ctx context.Context, finding string) (told toldCause, _ error) {
+func (r *Run) awaitFinding(ctx context.Context, finding string) (toldCause, error) {
+	return r.awaitWay(ctx, finding, "")
+}
+
+// awaitWay is awaitFinding, and also waits for a command that has the text, unless that is empty.
+func (r *Run) awaitWay(ctx context.Context, finding, command string) (told toldCause, _ error) {
 	err := until(ctx, "why to say "+finding, func(ctx context.Context) (err error) {
-		told, err = r.askWhy(ctx, "")
-		if err == nil && !strings.Contains(told.Root.Code+told.Root.Message, finding) {
-			err = fmt.Errorf("it says %+v", told)
+		told, err = r.askWhy(ctx, r.whyFlags)
+		if err != nil {
+			return err
 		}
-		return err
+		lacksCommand := command != "" && told.wayWith(command) < 0
+		if lacksCommand || !strings.Contains(told.Root.Code+told.Root.Message, finding) {
+			return fmt.Errorf("it says %+v", told)
+		}
+		return nil
 	})
-	return told, errors.Join(err, r.showWhy(ctx, ""))
+	return told, errors.Join(err, r.showWhy(ctx, r.whyFlags))
+}
+
+// takeRisk waits for the finding and the command, and runs that. It must name the risk, and must not be the first command.
+func (r *Run) takeRisk(ctx context.Context, finding, command, risk string) error {
+	told, err := r.awaitWay(ctx, finding, command)
+	if err != nil {
+		return err
+	}
+	way := told.WaysOut[told.wayWith(command)]
+	if told.WaysOut[0].Risk != "" || !strings.Contains(way.Risk, risk) {
+		return fmt.Errorf("the ways out are %+v, want a safe one first, and %q with the risk %q", told.WaysOut, command, risk)
+	}
+	return r.shell(ctx, way.Command)
+}
+
+// commandInPod returns what the first command would run in a pod whose name begins with pod. Local nodes offer no terminal, so a test
+// runs that beside the pod.
+func (c toldCause) commandInPod(pod string) (string, error) {
+	if len(c.WaysOut) == 0 {
+		return "", errors.New("why gives no command")
+	}
+	exec, inPod, _ := strings.Cut(c.WaysOut[0].Command, " -- ")
+	if !strings.Contains(exec, " exec -it "+pod) {
+		return "", fmt.Errorf("the first command is %q, want kubectl exec -it %s", c.WaysOut[0].Command, pod)
+	}
+	return inPod, nil
 }
 
 // followLaterWay waits for the finding, and runs the command that has the text. That must not be the first one.
@@ -57,7 +103,7 @@ func (r *Run) followLaterWay(ctx context.Context, finding, command string) error
 	if err != nil {
 		return err
 	}
-	at := slices.IndexFunc(told.WaysOut, func(w v1alpha1.WayOut) bool { return strings.Contains(w.Command, command) })
+	at := told.wayWith(command)
 	if at < 1 {
 		return fmt.Errorf("the ways out are %+v, want %q after the first", told.WaysOut, command)
 	}
