@@ -802,8 +802,8 @@ spec:
                           if the reason's rule declares how it ends.
                         type: string
                       kind:
-                        description: Kind is UnknownFact, Final, Floor, AwaitsRemoval,
-                          PDB or SecondPDB, if one of them applies.
+                        description: Kind is UnknownFact, Final, Floor, AwaitsAction,
+                          AwaitsRemoval, PDB or SecondPDB, if one of them applies.
                         type: string
                       members:
                         description: Members names the members that a reason without
