@@ -128,11 +128,11 @@ func (p *planner) daemonShortage(m *member) *shortage {
 	return nil
 }
 
-// noteDaemonSets stores which DaemonSets have to come back on the member's node.
+// noteDaemonSets stores which DaemonSets have to come back on the member's node. An earlier command may have cost it some already.
 func (p *planner) noteDaemonSets(m *member) {
-	m.DaemonSets = []DaemonSet{}
+	m.DaemonSets = append([]DaemonSet{}, m.DaemonSets...)
 	for set, runsOn := range p.in.Survey.DaemonSets {
-		if runsOn[m.Name] {
+		if runsOn[m.Name] && !slices.Contains(m.DaemonSets, set) {
 			m.DaemonSets = append(m.DaemonSets, set)
 		}
 	}

@@ -250,7 +250,10 @@ func (p *planner) drainOrStartCommand(m *member, pods []Pod) {
 			return slices.ContainsFunc(m.drained, func(before Pod) bool { return before.UID == pod.UID })
 		})
 	}
-	waitsFor := p.commandWaitsFor(m)
+	var waitsFor string
+	if len(remaining) == 0 {
+		waitsFor = p.commandWaitsFor(m)
+	}
 	switch {
 	case len(remaining) > 0 && m.denial != "" && p.timeLeft(m) <= 0:
 		p.giveUp(m, "its drain is denied: "+m.denial)
@@ -259,6 +262,7 @@ func (p *planner) drainOrStartCommand(m *member, pods []Pod) {
 	case len(remaining) > 0:
 		m.drains++
 		m.drained = pods
+		m.successorsAreAway = false
 		p.noteMovedPods(m, pods)
 		drain := Action{Start: Drain}
 		if m.denial == "" {
@@ -319,6 +323,9 @@ func (p *planner) commandWaitsFor(m *member) string {
 	}
 	if len(p.lackingNodes()) > max(p.maxLacking(), begun) {
 		return "other nodes of the pool that are unavailable"
+	}
+	if pod := p.successorThatMayReturn(m); pod != "" {
+		return "the successor of " + pod + " to be Ready on another node, since it tolerates the cordon"
 	}
 	return ""
 }

@@ -119,6 +119,8 @@ type notes struct {
 	// drains counts the drains in this stage. drained are the pods that were on the node before the last one.
 	drains  int
 	drained []Pod
+	// successorsAreAway means that no successor of those can still come to the node. Later Inputs may have no Survey to show that.
+	successorsAreAway bool
 	// denial is why an earlier drain in this stage has failed, and drainAt is when to repeat it.
 	denial  string
 	drainAt time.Time

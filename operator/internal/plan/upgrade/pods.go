@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/nodefit"
 	"assent.dev/assent/operator/internal/model/podstate"
 )
 
@@ -22,6 +23,7 @@ type Pod struct {
 	Workload                    Workload
 	Node                        string
 	Pending, Ready, Terminating bool
+	ToleratesCordon             bool
 	Priority                    int32
 	// NominatedNode is where the scheduler has preempted other pods for it.
 	NominatedNode string
@@ -46,6 +48,7 @@ func PodsOf(all []corev1.Pod) (pods []Pod) {
 			Name: p.Namespace + "/" + p.Name, UID: p.UID, Owner: owner.UID, Workload: WorkloadOf(p), Node: p.Spec.NodeName,
 			Pending: p.Status.Phase == corev1.PodPending, Ready: isReady, Terminating: p.DeletionTimestamp != nil,
 			Priority: ptr.Deref(p.Spec.Priority, 0), NominatedNode: p.Status.NominatedNodeName, Trouble: troubleOf(p),
+			ToleratesCordon: nodefit.ToleratesCordon(p),
 		})
 	}
 	return pods

@@ -176,11 +176,30 @@ func Begin(stored *State, selected []corev1.Node, r Request) (state State, resum
 		if err != nil {
 			return State{}, false, err
 		}
+		if stored != nil && r.Now.Sub(stored.Changed) <= resumableFor {
+			state.inheritBaselines(stored.Clone())
+		}
 	}
 	// A resumed run that lacks one of these flags would open a node that is about to go down.
 	state.Reboots = state.Reboots || r.Reboots
 	state.Replaces = state.Replaces || r.Replaces
 	return state, resumed, state.skipNodes(r.Skip)
+}
+
+// inheritBaselines keeps waiting for what an unfinished upgrade has moved. After a failure, the user's next step is often to correct the command.
+func (s *State) inheritBaselines(unfinished State) {
+	s.LacksBaselines = unfinished.LacksBaselines
+	earlier := map[types.UID]Member{}
+	for _, m := range unfinished.Members {
+		if !m.Skipped {
+			earlier[m.UID] = m
+		}
+	}
+	for i := range s.Members {
+		m := &s.Members[i]
+		m.Moved = earlier[m.UID].Moved
+		m.DaemonSets = earlier[m.UID].DaemonSets
+	}
 }
 
 // isResumedBy reports whether the request goes on with this upgrade. A new upgrade may replace it only while no node is taken.

@@ -66,6 +66,8 @@ type MovedWorkload struct {
 	Workload
 	// Ready is how many Ready pods it had before, on all nodes.
 	Ready int `json:"ready"`
+	// MovedBefore is true if it has also had a pod on a node that is upgraded now.
+	MovedBefore bool `json:"movedBefore,omitempty"`
 }
 
 // Owner is what a workload's own object says. The zero value means that it could not be read.
@@ -149,10 +151,40 @@ func (m *Member) indexOfMoved(w Workload) int {
 // and one --skip is enough.
 func (p *planner) takeOverBaselines(m *member) {
 	for _, other := range p.members {
-		if other.Stage == Done && !other.Skipped {
-			other.Moved = slices.DeleteFunc(other.Moved, func(moved MovedWorkload) bool { return m.indexOfMoved(moved.Workload) >= 0 })
+		if other.Stage != Done || other.Skipped {
+			continue
 		}
+		var kept []MovedWorkload
+		for _, moved := range other.Moved {
+			if at := m.indexOfMoved(moved.Workload); at >= 0 {
+				m.Moved[at].MovedBefore = true
+			} else {
+				kept = append(kept, moved)
+			}
+		}
+		other.Moved = kept
 	}
+}
+
+// WasMovedBefore reports whether the workload of a taken node has also had a pod on a node that is upgraded now.
+func (s State) WasMovedBefore(w Workload) bool {
+	return slices.ContainsFunc(s.Members, func(m Member) bool {
+		at := m.indexOfMoved(w)
+		return at >= 0 && m.Moved[at].MovedBefore
+	})
+}
+
+// Shortage describes a workload that keeps a resumed run from going on, or returns "". isRefused is true if its owner fails to create a pod.
+func (s State) Shortage(survey *Survey, nodes []corev1.Node) (text string, isRefused bool, err error) {
+	p := &planner{in: Input{Survey: survey, Nodes: nodes}, Plan: Plan{State: s.Clone(), Memory: Memory{census: newCensus(survey.Pods)}}}
+	if err := p.joinMembers(); err != nil {
+		return "", false, err
+	}
+	found := p.findShortage()
+	if found == nil || (p.inProgress() && !found.isRefused) { // a pod may be waiting for a node that is out
+		return "", false, nil
+	}
+	return found.afterDrain(), found.isRefused, nil
 }
 
 // shortage is a moved workload that lacks Ready pods.
@@ -161,6 +193,26 @@ type shortage struct {
 	node, text string
 	// isRefused means that a pod is missing, and that the owner has failed to create it.
 	isRefused bool
+}
+
+func (s *shortage) afterDrain() string {
+	return fmt.Sprintf("after the drain of %s, %s; repair that, or add --skip %[1]s to go on without these pods", s.node, s.text)
+}
+
+// successorThatMayReturn names a drained pod whose successor tolerates the cordon, and is not known to run on another node, or returns "".
+// The scheduler may place that successor a while after the node has become empty.
+func (p *planner) successorThatMayReturn(m *member) string {
+	if m.successorsAreAway {
+		return ""
+	}
+	for _, pod := range m.drained {
+		at := m.indexOfMoved(pod.Workload)
+		if pod.ToleratesCordon && at >= 0 && (!p.useOrRequestSurvey() || p.shortageOf(m, m.Moved[at]) != nil) {
+			return pod.Name
+		}
+	}
+	m.successorsAreAway = true
+	return ""
 }
 
 // findShortage returns a workload that is not as whole as before its pods moved, or nil. A refused one comes first.
@@ -249,7 +301,6 @@ func (p *planner) awaitWorkload(s *shortage) {
 		p.Events = append(p.Events, Event{Kind: EventWaiting, Text: "waiting for moved pods: " + s.text, Left: limit - waited, Routine: !s.isRefused})
 		return
 	}
-	reason := fmt.Sprintf("after the drain of %s, %s; repair that, or add --skip %[1]s to go on without these pods", s.node, s.text)
-	p.Memory.failures = append(p.Memory.failures, reason)
+	p.Memory.failures = append(p.Memory.failures, s.afterDrain())
 	p.Events = append(p.Events, Event{Kind: EventFailed, Node: s.node, Text: "no further node is taken: " + s.text})
 }

@@ -75,6 +75,31 @@ func TestMovedWorkloads(t *testing.T) {
 		f.requireMarked("n1")
 		require.Equal(t, map[Workload]int{web: 3}, f.State.SkippedWorkloads())
 	})
+	t.Run("a corrected command still waits, and next month's upgrade does not", func(t *testing.T) {
+		for idle, marked := range map[time.Duration][]string{time.Hour: nil, 30 * 24 * time.Hour: {"n0"}} {
+			f := afterFirstNode(t, 3, refused)
+			f.Now = f.Now.Add(idle)
+			state, _, err := Begin(&f.State, f.Nodes, Request{Command: "corrected", Now: f.Now})
+			require.NoError(t, err)
+			f.State = state
+			f.Memory = Memory{}
+			f.settle()
+			f.requireMarked(marked...)
+		}
+	})
+	t.Run("the command waits for a successor that tolerates the cordon", func(t *testing.T) {
+		f := newFixture(t, readyNodes(2), 1, Request{})
+		f.pods = []Pod{podOn("n0", "a")}
+		f.pods[0].ToleratesCordon = true
+		f.settle()
+		f.answerClear("n0")
+		f.pods = []Pod{{Name: "shop/b", UID: "b", Owner: "web", Workload: web, Pending: true}}
+		f.endJob("n0", "")
+		require.Equal(t, []string{"drain n0"}, f.started)
+		f.pods = []Pod{podOn("n1", "b")}
+		f.settle()
+		require.Equal(t, []string{"drain n0", "command n0"}, f.started)
+	})
 	t.Run("the result names what a skipped node's workload still lacks", func(t *testing.T) {
 		for replicas, want := range map[int][]string{2: nil, 3: {"Deployment shop/web has 2 of 3 Ready pods"}} {
 			f := afterFirstNode(t, 1, Owner{})
@@ -89,7 +114,7 @@ func TestMovedWorkloads(t *testing.T) {
 		f.pods = append(f.pods, podOn("n0", "d"))
 		f.settle()
 		require.Empty(t, f.State.Members[0].Moved)
-		require.Equal(t, []MovedWorkload{{web, 3}}, f.State.Members[1].Moved)
+		require.Equal(t, []MovedWorkload{{Workload: web, Ready: 3, MovedBefore: true}}, f.State.Members[1].Moved)
 	})
 	t.Run("an owner that cannot be read holds until the deadline", func(t *testing.T) {
 		f := afterFirstNode(t, 3, Owner{})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/internal/model/podstate"
@@ -46,6 +47,19 @@ func (u *Upgrade) lastPodObstacles(ctx context.Context, node string, skipped map
 		}
 	}
 	return slices.Compact(sentences), c.objects.err
+}
+
+// lastNodeObstacles returns a sentence for each workload that the upgraded nodes no longer take, and that only this node does. The same
+// command would then leave it without any node.
+func (s *survey) lastNodeObstacles(node string, state upgrade.State) (sentences []string) {
+	isAnother := func(n *corev1.Node) bool { return n.Name != node }
+	for _, r := range s.on[node] {
+		if !r.successorNeedsNode || slices.ContainsFunc(s.fit.NodesTaking(r.Pod), isAnother) || !state.WasMovedBefore(upgrade.WorkloadOf(r.Pod)) {
+			continue
+		}
+		sentences = append(sentences, fmt.Sprintf("Node %s is the last one that takes the pods of %s. Compare its labels and taints with those of the upgraded nodes.", node, ownerOf(r)))
+	}
+	return slices.Compact(slices.Sorted(slices.Values(sentences)))
 }
 
 // lacksReadyPods reports whether the pod's workload has fewer Ready pods than its owner wants, and than it had before. before is 0 if unknown.

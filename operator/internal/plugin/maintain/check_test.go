@@ -50,13 +50,16 @@ func newChecked() *checked {
 
 func inShop(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "shop", Name: name} }
 
+func withEventIndexes(b *fake.ClientBuilder) *fake.ClientBuilder {
+	noEvents := func(client.Object) []string { return nil }
+	return b.WithIndex(&corev1.Event{}, "reason", noEvents).WithIndex(&corev1.Event{}, "involvedObject.uid", noEvents)
+}
+
 func (c *checked) client() client.Client {
 	set := &appsv1.ReplicaSet{ObjectMeta: inShop("web")}
 	set.Spec.Replicas = &c.replicas
 	set.Spec.Template = corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: c.pod.Labels}, Spec: c.pod.Spec}
-	noEvents := func(client.Object) []string { return nil }
-	builder := fake.NewClientBuilder().WithIndex(&corev1.Event{}, "reason", noEvents).WithIndex(&corev1.Event{}, "involvedObject.uid", noEvents)
-	return builder.WithReturnManagedFields().WithObjects(append(c.objects, c.namespace, set)...).WithInterceptorFuncs(interceptor.Funcs{
+	return withEventIndexes(fake.NewClientBuilder()).WithReturnManagedFields().WithObjects(append(c.objects, c.namespace, set)...).WithInterceptorFuncs(interceptor.Funcs{
 		Create: func(_ context.Context, _ client.WithWatch, pod client.Object, _ ...client.CreateOption) error {
 			if c.mutate != nil && c.creation == nil {
 				c.mutate(&pod.(*corev1.Pod).Spec)
@@ -485,6 +488,43 @@ func TestLastPodObstacles(t *testing.T) {
 		obstacles, err := u.lastPodObstacles(t.Context(), "a1", nil)
 		require.NoError(t, err)
 		require.Len(t, obstacles, want, "with further pods on %q", others)
+	}
+}
+
+func TestLastNodeObstacles(t *testing.T) {
+	for name, test := range map[string]struct {
+		labeled           string
+		movedBefore, held bool
+	}{
+		"the upgraded node has lost the label": {"a1", true, true},
+		"it has kept the label":                {"a1 b1", true, false},
+		"the pods never ran elsewhere":         {"a1", false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newChecked()
+			c.pod.Spec.NodeSelector = map[string]string{"disk": "ssd"}
+			for i := range c.Nodes {
+				if strings.Contains(test.labeled, c.Nodes[i].Name) {
+					c.Nodes[i].Labels["disk"] = "ssd"
+				}
+			}
+			moved := []upgrade.MovedWorkload{{Workload: upgrade.WorkloadOf(c.pod), MovedBefore: test.movedBefore}}
+			obstacles := c.survey(t).lastNodeObstacles("a1", upgrade.State{Members: []upgrade.Member{{Moved: moved}}})
+			require.Equal(t, test.held, len(obstacles) > 0, obstacles)
+		})
+	}
+}
+
+func TestPDBOfAStartingStatefulSet(t *testing.T) {
+	for available, want := range map[int32]Verdict{1: Unknown, 2: Blocks} {
+		c := surveyedNodes("a1 a2 a3")
+		eachOf(c.addPods("web", 1, "a1 a2"), func(pod *corev1.Pod) { pod.OwnerReferences[0].Kind = "StatefulSet" })
+		c.addPDB("web", 2, 0)
+		c.statefulSets = []appsv1.StatefulSet{{
+			ObjectMeta: metav1.ObjectMeta{UID: "web"}, Spec: appsv1.StatefulSetSpec{Replicas: new(int32(3))},
+			Status: appsv1.StatefulSetStatus{Replicas: 2, ReadyReplicas: 2, AvailableReplicas: available},
+		}}
+		require.Equal(t, want, verdictOf(c.survey(t).pdbFindingsOn("a1", false)))
 	}
 }
 

@@ -97,7 +97,7 @@ func (u *Upgrade) Forecast(ctx context.Context, d DryRun) (Verdict, error) {
 	u.leaders.refresh(ctx, u.ReadRoles, s, names)
 	picker := s.pickerFor(names, &u.leaders)
 	free, lacks := s.freePlaces(picker.Selected, names, u.maxNodesOf(len(picker.Selected)))
-	f.Findings = append([]finding{}, slices.Concat(s.gapFindings(nodeIsOut), lacks, checked)...)
+	f.Findings = append([]finding{}, slices.Concat(s.leftShort, s.gapFindings(nodeIsOut), lacks, checked)...)
 	f.Findings = append(f.Findings, strangeFlagFindings(u.DrainFlags)...)
 	f.Waves = append([][]string{}, picker.Waves(names, free)...)
 	var unanswered error
@@ -106,16 +106,17 @@ func (u *Upgrade) Forecast(ctx context.Context, d DryRun) (Verdict, error) {
 		findings, unanswered = s.askPolicies(f.Waves, d.Blockers)
 		f.Findings = append(f.Findings, findings...)
 	}
-	for i, wave := range f.Waves {
+	var tooSlow []finding
+	for _, wave := range f.Waves {
 		if f.Installed { // kubectl drain has no deadline
-			f.Findings = append(f.Findings, u.missedDeadlines(s.loadsOn(wave), d.Times, i+1)...)
+			tooSlow = append(tooSlow, u.missedDeadlines(s.loadsOn(wave), d.Times, wave)...)
 		}
 	}
 	least, limitedBy := leastTime(s.loadsOn(names), len(names), free, d.Times)
 	f.LeastSeconds = int64(least.Seconds())
 	f.LimitedBy = limitedBy
 	inOrder := slices.Concat(f.Waves...)
-	f.Findings = append(f.Findings, s.findingsOn(inOrder, nodeIsOut)...)
+	f.Findings = append(f.Findings, slices.Concat(s.findingsOn(inOrder, nodeIsOut), tooSlow)...)
 	f.Nodes = outcomesOf(inOrder, f.Findings)
 	f.Verdict = verdictOf(f.Findings)
 	return f.Verdict, errors.Join(u.printForecast(f, d.Times), unanswered)
@@ -197,11 +198,35 @@ func (u *Upgrade) surveyRemainingNodes(ctx context.Context, ownNamespace string)
 		}
 		return newSurvey(state), nodes, false, nil
 	}
-	nodes, resumed, err = u.remainingNodes(ctx, selected)
+	stored, err := u.readState(ctx)
+	if err != nil {
+		return nil, nil, false, err
+	}
+	begun, resumed, err := u.beginState(stored, selected)
 	if err == nil && u.Replaces != state.replaces { // a resumed upgrade has that flag, and it takes further lists
 		return u.surveyRemainingNodes(ctx, ownNamespace)
 	}
-	return newSurvey(state), nodes, resumed, err
+	s = newSurvey(state)
+	if err == nil && stored != nil {
+		s.leftShort, err = u.shortageFindings(ctx, s, begun)
+	}
+	return s, remainingNodes(begun, selected), resumed, err
+}
+
+// shortageFindings returns a workload that earlier runs have left short. A run takes no node until it is whole.
+func (u *Upgrade) shortageFindings(ctx context.Context, s *survey, begun upgrade.State) ([]finding, error) {
+	outcomes, err := u.readOutcomes(ctx, s, begun)
+	if err != nil {
+		return nil, err
+	}
+	text, isRefused, err := begun.Shortage(outcomes, s.Nodes)
+	switch {
+	case text == "":
+		return nil, err
+	case isRefused:
+		return []finding{blockingFinding("The run would stop: %s.", text)}, nil
+	}
+	return []finding{unknownFinding("The run would wait: %s.", text)}, nil
 }
 
 // gapFindings names what the user may not read, and what is not checked for that reason.
@@ -300,12 +325,17 @@ func (s *survey) loadsOn(nodes []string) []turn.Load {
 }
 
 // missedDeadlines names the sets and PDBs that need longer than the deadline to move their pods off a wave's nodes.
-func (u *Upgrade) missedDeadlines(loads []turn.Load, t Times, wave int) (findings []finding) {
+func (u *Upgrade) missedDeadlines(loads []turn.Load, t Times, wave []string) (findings []finding) {
+	fix := "Raise --deadline."
+	if len(wave) > 1 {
+		fix = "Raise --deadline, or lower --max-nodes."
+	}
 	for _, l := range loads {
 		takes := time.Duration(l.Rounds(l.Pods-l.Down)) * t.Pod
 		if takes > u.Deadline {
-			findings = append(findings, blockingFinding("%s/%s would miss the deadline in wave %d: %d pods, %d at a time, take %s. Raise --deadline, or lower --max-nodes.",
-				l.Namespace, l.Set, wave, l.Pods-l.Down, l.Cap, duration.HumanDuration(takes)))
+			f := blockingFinding("%s/%s would miss the deadline: %d pods, %d at a time, take %s. %s", l.Namespace, l.Set, l.Pods-l.Down, l.Cap, duration.HumanDuration(takes), fix)
+			f.Owners = []string{l.Namespace + "/" + l.Set}
+			findings = append(findings, f.about(wave[0]))
 		}
 	}
 	return findings

@@ -51,7 +51,7 @@ func (u *Upgrade) printForecast(f forecast, t Times) error {
 	least := duration.HumanDuration(time.Duration(f.LeastSeconds) * time.Second)
 	fmt.Fprintf(u.Out, "At least %s, for %s, if a pod takes %s and the command %s.\n", least, f.LimitedBy, t.Pod, t.Node)
 	if !f.Installed {
-		fmt.Fprintln(u.Out, "Assent is not installed. This forecast holds for kubectl drain --ignore-daemonsets too; only the real run of maintain needs Assent.")
+		fmt.Fprintln(u.Out, "Assent is not installed, so this is the forecast for kubectl drain --ignore-daemonsets. The real run of maintain needs Assent.")
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (s severity) printCause(out io.Writer, ofCause []*ownedFindings) {
 			group.printTo(out, s.prefix)
 			printed++
 		case len(unnamed) == 0:
-			others = append(others, cmp.Or(group.Node, "a further wave or flag"))
+			others = append(others, cmp.Or(group.Node, "a further flag"))
 		default:
 			others = append(others, unnamed...)
 		}

@@ -66,7 +66,7 @@ func TestForecastWithFewRights(t *testing.T) {
 	t.Run("without Assent", func(t *testing.T) {
 		text := forecast(t, readOnly{}, time.Hour)
 		require.Contains(t, text, "Nothing stands in the way.")
-		require.Contains(t, text, "\nAssent is not installed. This forecast holds for kubectl drain")
+		require.Contains(t, text, "\nAssent is not installed, so this is the forecast for kubectl drain")
 		require.NotRegexp(t, `(?i)\bsets?\b|polic|deadline`, text)
 	})
 	for name, c := range map[string]struct {

@@ -8,9 +8,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
 func TestForecast(t *testing.T) {
@@ -92,6 +98,23 @@ At least 9m, for shop/queue (a PDB) with 3 pods, 1 at a time, if a pod takes 1m0
 		}
 		require.Empty(t, strangeFlagFindings(strings.Fields("--timeout 5m -v=2 --pod-selector app!=web --grace-period=30 --force")))
 	})
+	t.Run("a workload that an earlier run has left short", func(t *testing.T) {
+		for before, want := range map[int]Verdict{3: Ends, 4: Unknown} {
+			c := withDisks()
+			u := c.upgrade(t)
+			moved := []upgrade.MovedWorkload{{Workload: upgrade.WorkloadOf(&c.Pods[0]), Ready: before}}
+			state := &upgrade.State{Changed: c.Now, Members: []upgrade.Member{{Name: "a4", UID: "a4", Stage: upgrade.Done, Moved: moved}}}
+			content, err := leaseContent{State: state}.encode()
+			require.NoError(t, err)
+			lease := metav1.ObjectMeta{Namespace: u.Namespace, Name: u.leaseKey().Name, Annotations: map[string]string{v1alpha1.AnnotationMaintain: content}}
+			require.NoError(t, u.Client.Create(t.Context(), &coordinationv1.Lease{ObjectMeta: lease}))
+			owner := &appsv1.ReplicaSet{ObjectMeta: inShop("queue"), Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(4))}}
+			require.NoError(t, u.Client.Create(t.Context(), owner))
+			text, verdict := forecast(t, u)
+			require.Equal(t, want, verdict, text)
+			require.Equal(t, want == Unknown, strings.Contains(text, "after the drain of a4, ReplicaSet shop/queue has 3 of 4 Ready pods"), text)
+		}
+	})
 	t.Run("a check that is not made", func(t *testing.T) {
 		c := withDisks()
 		c.volumes = nil
@@ -114,7 +137,7 @@ At least 9m, for shop/queue (a PDB) with 3 pods, 1 at a time, if a pod takes 1m0
 		"the deadline": {func(c *surveyed) {
 			c.addPods("web", 0, strings.Repeat("a4 ", 61))
 			c.addPDB("web", 61, 1)
-		}, "shop/web (a PDB) would miss the deadline in wave 1"},
+		}, "shop/web (a PDB) would miss the deadline: 61 pods"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster := withDisks()

@@ -98,16 +98,8 @@ type node struct {
 
 func (n node) isTaken() bool { return n.stage.Taken() }
 
-// remainingNodes returns the selected nodes that a run would work on, and whether it would resume an upgrade. It writes nothing.
-func (u *Upgrade) remainingNodes(ctx context.Context, selected []corev1.Node) (nodes []node, resumed bool, err error) {
-	stored, err := u.readState(ctx)
-	if err != nil {
-		return nil, false, err
-	}
-	state, resumed, err := u.beginState(stored, selected)
-	if err != nil {
-		return nil, false, err
-	}
+// remainingNodes returns the selected nodes that a run would work on.
+func remainingNodes(state upgrade.State, selected []corev1.Node) (nodes []node) {
 	byUID := map[types.UID]*corev1.Node{}
 	for i := range selected {
 		byUID[selected[i].UID] = &selected[i]
@@ -118,7 +110,7 @@ func (u *Upgrade) remainingNodes(ctx context.Context, selected []corev1.Node) (n
 			nodes = append(nodes, node{byUID[m.UID], m.Stage})
 		}
 	}
-	return nodes, resumed, nil
+	return nodes
 }
 
 // readState returns the stored state. It returns nil if no upgrade has begun, or if the user may not read Leases: a dry run needs only the

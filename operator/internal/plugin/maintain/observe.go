@@ -112,24 +112,29 @@ func (r *run) surveyCluster(ctx context.Context) (*upgrade.Survey, error) {
 			return nil, err
 		}
 	}
-	pods := upgrade.WithStoppedPods(upgrade.PodsOf(s.Pods), s.StatefulPods)
-	owners, err := r.readOwners(ctx, r.state.ShortWorkloads(pods))
+	outcomes, err := r.readOutcomes(ctx, s, r.state)
 	if err != nil {
 		return nil, err
 	}
 	picker := s.pickerFor(remaining, &r.leaders)
-	return &upgrade.Survey{
-		Pods:   pods,
-		Owners: owners,
+	outcomes.Pick = func(taken, pending []string, count int) []string {
+		r.chooseOrder(picker, remaining, len(taken)+count)
+		return picker.Pick(taken, picker.InOrder(taken, pending), count)
+	}
+	outcomes.Prefer = func(taken []string) upgrade.Preference { return s.preference(picker.Done, remaining, taken) }
+	return outcomes, nil
+}
 
+// readOutcomes returns the part of a Survey that shows whether the moved workloads are whole.
+func (u *Upgrade) readOutcomes(ctx context.Context, s *survey, state upgrade.State) (*upgrade.Survey, error) {
+	pods := upgrade.WithStoppedPods(upgrade.PodsOf(s.Pods), s.StatefulPods)
+	owners, err := u.readOwners(ctx, state.ShortWorkloads(pods))
+	return &upgrade.Survey{
+		Pods:           pods,
+		Owners:         owners,
 		DaemonSets:     upgrade.NodesOfDaemonSets(s.Nodes, s.Pods, s.daemonSets),
 		UnreadyDaemons: upgrade.UnreadyDaemons(s.Nodes, s.Pods, s.daemonSets),
-		Pick: func(taken, pending []string, count int) []string {
-			r.chooseOrder(picker, remaining, len(taken)+count)
-			return picker.Pick(taken, picker.InOrder(taken, pending), count)
-		},
-		Prefer: func(taken []string) upgrade.Preference { return s.preference(picker.Done, remaining, taken) },
-	}, nil
+	}, err
 }
 
 // chooseOrder gives the Picker the order that the dry run would choose. That takes rehearsals of the whole upgrade, so the run keeps

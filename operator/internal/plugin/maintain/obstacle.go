@@ -62,6 +62,8 @@ type survey struct {
 	fixedObstacles map[string][]finding
 	// diskIndex is nil until disksOn needs it.
 	diskIndex *disks.Index
+	// leftShort is what earlier runs have left short. Only a forecast sets it.
+	leftShort []finding
 }
 
 func newSurvey(state clusterState) *survey {

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/utils/ptr"
 
 	"assent.dev/assent/operator/internal/model/pdb"
 	"assent.dev/assent/operator/internal/model/workload"
@@ -75,12 +77,22 @@ func (h *pdbHold) wayOut() *finding {
 			return &f
 		}
 	}
+	if set := h.pods[0].statefulSet; set != nil && isStarting(set) {
+		return new(unknownFinding("PDB %s holds %s for now, since StatefulSet %s has created only %d of its %d pods. Try again when it has all.",
+			nameOf(h.pdb), listPods(h.pods), set.Name, set.Status.Replicas, *set.Spec.Replicas))
+	}
 	staysForGood := func(r *resident) bool { return !upgrade.RunsToCompletion(r.Pod) || len(t.pdbsOf(r)) > 1 }
 	if slices.ContainsFunc(h.pods, staysForGood) {
 		return nil
 	}
 	return new(unknownFinding("The drain of node %s ends when %s has finished, since PDB %s holds it until then. Give --deadline that time.",
 		t.node, listPods(h.pods), nameOf(h.pdb)))
+}
+
+// isStarting reports whether the StatefulSet waits only for minReadySeconds before it creates its next pod.
+func isStarting(set *appsv1.StatefulSet) bool {
+	status := &set.Status
+	return status.Replicas < ptr.Deref(set.Spec.Replicas, 0) && status.ReadyReplicas == status.Replicas && status.AvailableReplicas < status.ReadyReplicas
 }
 
 // passingHolds returns a finding for each further pod whose PDB is closed at first, and is not known to stay so.

@@ -416,7 +416,7 @@ func (c *surveyed) upgrade(t *testing.T) *Upgrade {
 		}
 		return from.List(ctx, list, options...)
 	}
-	cluster := fake.NewClientBuilder().WithScheme(scheme).WithInterceptorFuncs(interceptor.Funcs{List: list}).WithLists(
+	cluster := withEventIndexes(fake.NewClientBuilder().WithScheme(scheme)).WithInterceptorFuncs(interceptor.Funcs{List: list}).WithLists(
 		&corev1.NodeList{Items: c.Nodes}, &corev1.PodList{Items: c.Pods}, &policyv1.PodDisruptionBudgetList{Items: c.pdbs}, &corev1.PersistentVolumeList{Items: c.volumes},
 	).Build()
 	return &Upgrade{

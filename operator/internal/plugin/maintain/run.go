@@ -240,7 +240,7 @@ func (r *run) inspectNode(ctx context.Context, a upgrade.Action) error {
 	if err != nil {
 		return err
 	}
-	r.obstacles[a.UID] = append(obstacles, lastPods...)
+	r.obstacles[a.UID] = slices.Concat(obstacles, lastPods, r.lastSurvey.lastNodeObstacles(a.Node, r.state))
 	if hold != nil {
 		r.holds[a.UID] = *hold
 	}
