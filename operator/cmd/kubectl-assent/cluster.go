@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -105,16 +106,19 @@ func (c *cluster) userShell(cmd *cobra.Command) cause.Shell {
 
 // warningLog prints each warning of the API server once, and stores it.
 type warningLog struct {
-	to   io.Writer
-	mu   sync.Mutex
-	seen []string
+	to io.Writer
+	// skipped is the beginning of the warnings that are left out, or empty.
+	skipped string
+	mu      sync.Mutex
+	seen    []string
 }
 
 // HandleWarningHeader prints and stores a new warning. client-go calls it.
 func (w *warningLog) HandleWarningHeader(_ int, _, text string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if text != "" && !slices.Contains(w.seen, text) {
+	isSkipped := w.skipped != "" && strings.HasPrefix(text, w.skipped)
+	if text != "" && !isSkipped && !slices.Contains(w.seen, text) {
 		w.seen = append(w.seen, text)
 		fmt.Fprintln(w.to, "Warning:", text)
 	}

@@ -28,7 +28,11 @@ func (p *plugin) takeOverCommand() *cobra.Command {
 }
 
 func (p *plugin) giveBackCommand() *cobra.Command {
-	return p.moveCommand("give-back", "Turn a LiStatefulSet into a guarded StatefulSet; the policy approves any restart", takeover.GiveBack)
+	return p.moveCommand("give-back", "Turn a LiStatefulSet into a guarded StatefulSet; the policy approves any restart",
+		func(ctx context.Context, o takeover.Options) error {
+			p.warnings.skipped = "spec.updateStrategy: with OnDelete" // the StatefulSet has that only until it has adopted its pods
+			return takeover.GiveBack(ctx, o)
+		})
 }
 
 // moveCommand builds take-over or give-back, which differ only in move.

@@ -45,6 +45,17 @@ func (j *journal) newOwner() client.Object {
 	return j.StatefulSet
 }
 
+// adoptReplicas gives the new owner the replicas that it has by now. Somebody may have scaled it since an interrupted run, and the YAML
+// for Git must not take that back.
+func (j *journal) adoptReplicas(v *view) {
+	switch {
+	case j.Set != nil && v.set != nil:
+		j.Set.Spec.Replicas = v.set.Spec.Replicas
+	case j.Set == nil && v.statefulSet != nil:
+		j.StatefulSet.Spec.Replicas = v.statefulSet.Spec.Replicas
+	}
+}
+
 func readJournal(stored *corev1.ConfigMap) (*journal, error) {
 	j := &journal{}
 	err := json.Unmarshal([]byte(stored.Data[journalKey]), j)

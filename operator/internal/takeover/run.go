@@ -85,7 +85,7 @@ func runMove(ctx context.Context, o Options, d direction) error {
 	}
 	err := wait.PollUntilContextCancel(ctx, pollInterval, true, m.runNextStep)
 	if err != nil && ctx.Err() != nil && m.waitsFor != "" {
-		err = fmt.Errorf("stopped waiting for %s: %w", m.waitsFor, err)
+		err = fmt.Errorf("stopped waiting for %s: %w", m.waitsFor, ctx.Err())
 	}
 	if err != nil && m.restarts {
 		err = errors.Join(err, m.withdrawRename(ctx))
@@ -268,6 +268,7 @@ func (m *move) resumeMove(ctx context.Context, v *view) (bool, error) {
 		return false, fmt.Errorf("deleting ConfigMap %s: %w", v.journalConfigMap.Name, err)
 	}
 	m.begun = false
+	v.journal.adoptReplicas(v)
 	return true, errors.Join(m.printOnce(fmt.Sprintf("%s %s now owns all pods.", kindOf(target), m.Name)), printManifests(m.Out, v, target))
 }
 

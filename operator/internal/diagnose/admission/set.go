@@ -2,6 +2,7 @@ package admission
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -143,6 +144,7 @@ func (r *review) checkTemplates() {
 		c := &r.Old.Spec.Canaries[i]
 		if _, raw, err := listatefulset.CanaryTemplate(r.Old.Spec.Template.Raw, c); err == nil {
 			old[c.Name] = raw
+			r.warnOfReorderedPromotion(c.Name, raw)
 		}
 	}
 	for i := range r.Set.Spec.Canaries {
@@ -158,6 +160,35 @@ func (r *review) checkTemplates() {
 			r.addProblem("%s", err)
 		}
 	}
+}
+
+// warnOfReorderedPromotion warns if an edit gives spec.template a canary's items in another order. That is another Revision, since the
+// order of variables and containers has a meaning.
+func (r *review) warnOfReorderedPromotion(canary string, raw []byte) {
+	var ofCanary, promoted any
+	isEdited := !bytes.Equal(r.Set.Spec.Template.Raw, r.Old.Spec.Template.Raw)
+	if !isEdited || json.Unmarshal(raw, &ofCanary) != nil || json.Unmarshal(r.Set.Spec.Template.Raw, &promoted) != nil || reflect.DeepEqual(ofCanary, promoted) {
+		return
+	}
+	if reflect.DeepEqual(withSortedLists(ofCanary), withSortedLists(promoted)) {
+		r.addWarning("spec.template: has the items of canary %s in another order, so its pods restart too; a patch puts a new item first in its list", canary)
+	}
+}
+
+// withSortedLists sorts each list of decoded JSON in place.
+func withSortedLists(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, inner := range v {
+			withSortedLists(inner)
+		}
+	case []any:
+		for _, inner := range v {
+			withSortedLists(inner)
+		}
+		slices.SortFunc(v, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+	}
+	return value
 }
 
 // warnOfAddedContainers warns of each container that only a canary's patch has. A mistyped name adds one.

@@ -234,6 +234,19 @@ func TestAPatchThatAddsAContainerIsWarnedOf(t *testing.T) {
 	}
 }
 
+func TestAPromotionInAnotherOrderIsWarnedOf(t *testing.T) {
+	withEnv := func(env string) *set {
+		s := three()
+		s.Spec.Template = template(strings.Replace(good, "ports:", "env: ["+env+"], ports:", 1))
+		return s
+	}
+	old := withEnv("{name: A}")
+	canaries(v1alpha1.Canary{Name: "new", Indices: []int32{1}, Patch: "spec: {containers: [{name: main, env: [{name: Z}]}]}"})(old)
+	for env, warnings := range map[string]int{"{name: Z}, {name: A}": 0, "{name: A}, {name: Z}": 1, "{name: A}, {name: B}": 0} {
+		require.Len(t, evaluate(withEnv(env), old).Warnings, warnings, env)
+	}
+}
+
 func TestOnlyNewTemplatesAreWorthTryingOut(t *testing.T) {
 	s := three()
 	s.Spec.Canaries = []v1alpha1.Canary{canary("new", v1alpha1.Canary{Count: ptr.To[int32](1)})}

@@ -57,8 +57,10 @@ var (
 		endsWhen: "the ACM gets fresh facts from the application", uncertain: true, followsFromDownPod: true, findOut: "why the ACM cannot read the application",
 		ways: []way{callOff, forceStep}, details: []way{acmLog},
 	}
-	adviceBadPolicy     = advice{endsWhen: "the policy is corrected", needsPerson: true, ways: []way{editPolicy, callOff, forceStep}}
-	adviceNoWayBack     = advice{endsWhen: "the next Pod fits its node, or the change is called off", needsPerson: true, ways: []way{takeBack, editSet, forceStep}, details: []way{listNodes}}
+	adviceBadPolicy = advice{endsWhen: "the policy is corrected", needsPerson: true, ways: []way{editPolicy, callOff, forceStep}}
+	adviceNoWayBack = advice{endsWhen: "the next Pod fits its node, or the change is called off", needsPerson: true, ways: []way{takeBack, editSet, forceStep}, details: []way{listNodes}}
+	// Without its finalizer, the pod could start while its PVs are split between two names.
+	adviceGiveBack      = advice{endsWhen: "give-back has finished", podDown: true, needsPerson: true, ways: []way{resumeGiveBack}, details: []way{describePod}}
 	adviceMemberRemoved = advice{
 		endsWhen: "you have added the member again, as its bundle's page says, or the scale-in is finished", podDown: true, needsPerson: true,
 		ways: []way{finishScaleIn}, details: []way{podLog},

@@ -17,6 +17,7 @@ import (
 	"assent.dev/assent/operator/internal/model/spodstate"
 	"assent.dev/assent/operator/internal/model/storage"
 	"assent.dev/assent/operator/internal/model/waitreason"
+	"assent.dev/assent/operator/internal/plan/operation"
 )
 
 // codeOfFailure has the code for each kind of Failure that does not end by itself.
@@ -76,6 +77,11 @@ func (s situation) faultOfNode() Cause {
 func (s situation) faultOfStatus() Cause {
 	p := &s.down.Status
 	if c := meta.FindStatusCondition(p.Conditions, v1alpha1.ConditionTerminating); c != nil && c.Status == metav1.ConditionTrue {
+		if s.livePod != nil && slices.Contains(s.livePod.Finalizers, operation.FinalizerGiveBack) {
+			stopped := s.newCause(CodeFinalizer, s.pod+" is stopped, since give-back renames it and its PVCs", p.Since)
+			stopped.advice = adviceGiveBack
+			return stopped
+		}
 		if s.livePod != nil && len(s.livePod.Finalizers) > 0 {
 			return s.newCause(CodeFinalizer, s.pod+" is deleted, and kept by the finalizer "+strings.Join(s.livePod.Finalizers, ", "), p.Since)
 		}

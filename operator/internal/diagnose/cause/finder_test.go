@@ -248,6 +248,15 @@ func TestARiskToDataOffersTheRepairBeforeTheLoss(t *testing.T) {
 	}
 }
 
+func TestAPodThatGiveBackHasStopped(t *testing.T) {
+	in := rollout().with(down(""))
+	in.Pods[0].Finalizers = []string{"assent.dev/run-give-back-again"}
+	in.StatefulPods[2].Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionTerminating, Status: metav1.ConditionTrue}}
+	ways := New(*in).RootCause("db-2", Step{}).Ways()
+	require.Len(t, ways, 1)
+	require.Contains(t, ways[0].Command, "assent give-back db")
+}
+
 func TestAnUnreadyPodWithAFullDiskIsNotOfferedARestart(t *testing.T) {
 	s := New(*rollout("budget.application", "budget.application", "guard.disk_fails").with(down(""))).Status()
 	require.Equal(t, "guard.disk_fails", s.Code)

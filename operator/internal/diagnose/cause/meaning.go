@@ -132,6 +132,8 @@ func (s situation) worstCost() string {
 	data, outage, undeclared := reasonByCost[v1alpha1.CostsData], reasonByCost[v1alpha1.CostsOutage], reasonByCost[""]
 	isUnjudged := !s.allReasons(acmrequest.ByPolicy) || s.applicationUnwell // the rules have not seen, or may not have seen, all of it
 	switch {
+	case s.allReasons(func(r v1alpha1.Reason) bool { return acmrequest.SystemCode(r) == CodeUnschedulable }) && len(s.step.Reasons) > 0:
+		return s.pod + " stops, and cannot start again; " + unchecked
 	case data != "" && outage != "":
 		return "the application may stop (" + outage + "), and data may be lost (" + data + ")"
 	case data != "":

@@ -79,6 +79,10 @@ func (w Way) followedBy(next Way) Way {
 // the command for the user to run, so "deletePod" deletes nothing. This file has the repairs.
 type way func(situation) Way
 
+func resumeGiveBack(s situation) Way {
+	return newWay("if give-back has ended, run it again", s.kubectlCommand("assent", "give-back", s.Set.Name), s.rightTo("delete", setResource, s.Set.Name))
+}
+
 func newWay(does, command string, needs ...Right) Way {
 	return Way{WayOut: v1alpha1.WayOut{Does: does, Command: command}, Needs: needs}
 }

@@ -30,7 +30,7 @@ func RuleAgainstReturn(pod *corev1.Pod, nodeName string, nodes []corev1.Node, po
 	case !storage.PodSelects(pod, node):
 		return "its nodeSelector or node affinity excludes that node"
 	case !ToleratesNode(node, pod):
-		return "it does not tolerate a taint of that node"
+		return "it does not tolerate a taint of that node; see kubectl describe node " + nodeName
 	case node.Spec.Unschedulable && !ToleratesCordon(pod):
 		return "that node is cordoned; uncordon it once nobody works on it"
 	}

@@ -131,7 +131,11 @@ func (e Editor) whyNoUndo(set *snapshot.Set, all []pastRevision) string {
 	if slices.ContainsFunc(set.Steps(), isRestart) {
 		return fmt.Sprintf("%s restarts, and a restart has no revision to go back to; to hold it: %s", set.Name, e.Shell.Kubectl(set.Namespace, "assent", "pause", set.Name))
 	}
-	return "no rollout of " + set.Name + " is under way" + e.listUndoCommands(set, all)
+	text := "no rollout of " + set.Name + " is under way"
+	if len(set.Spec.Canaries) > 0 {
+		text += "; to take back a canary that has finished, remove it from spec.canaries, since no revision does that"
+	}
+	return text + e.listUndoCommands(set, all)
 }
 
 // noteOnVolumes warns if going back to the replicas adds pods that will not find their data.
@@ -148,7 +152,10 @@ func noteOnVolumes(set *snapshot.Set, replicas int32) string {
 
 // listUndoCommands returns the end of an error message, with an undo command for each other revision, the newest first.
 func (e Editor) listUndoCommands(set *snapshot.Set, all []pastRevision) string {
-	all = slices.DeleteFunc(all, func(r pastRevision) bool { return r.name == set.Status.UpdateRevision })
+	all = slices.DeleteFunc(all, func(r pastRevision) bool {
+		isOfCanary := slices.ContainsFunc(set.Status.Canaries, func(c v1alpha1.CanaryStatus) bool { return c.Revision == r.name })
+		return isOfCanary || r.name == set.Status.UpdateRevision
+	})
 	if len(all) == 0 {
 		return "; it has no other revision"
 	}

@@ -45,11 +45,12 @@ func TestUndo(t *testing.T) {
 		"a rollout beside an autoscaler": {
 			spec: "replicas: 7", previous: "replicas: 3", update: "new", scaler: "kube-controller-manager", want: "replicas: 7, revision: old", says: "spec.replicas stays",
 		},
-		"other indices":    {spec: "replicas: 2, reservedIndices: [1], ordinals: {start: 2}", previous: "replicas: 3, firstIndex: 1", want: "replicas: 3, ordinals: {start: 1}"},
-		"a new canary":     {spec: "replicas: 3, canaries: [" + bad + "]", previous: "replicas: 3", want: "replicas: 3"},
-		"an edited canary": {spec: "replicas: 3, canaries: [" + bad + "]", previous: "replicas: 3, canaries: [" + good + "]", want: "replicas: 3, canaries: [" + good + "]"},
-		"a promotion":      {spec: "replicas: 3", previous: "replicas: 3, canaries: [" + good + "]", update: "new", want: "replicas: 3, revision: old, canaries: [" + good + "]"},
-		"nothing":          {spec: "replicas: 3", want: "replicas: 3", says: "^no rollout of db is under way"},
+		"other indices":     {spec: "replicas: 2, reservedIndices: [1], ordinals: {start: 2}", previous: "replicas: 3, firstIndex: 1", want: "replicas: 3, ordinals: {start: 1}"},
+		"a new canary":      {spec: "replicas: 3, canaries: [" + bad + "]", previous: "replicas: 3", want: "replicas: 3"},
+		"an edited canary":  {spec: "replicas: 3, canaries: [" + bad + "]", previous: "replicas: 3, canaries: [" + good + "]", want: "replicas: 3, canaries: [" + good + "]"},
+		"a promotion":       {spec: "replicas: 3", previous: "replicas: 3, canaries: [" + good + "]", update: "new", want: "replicas: 3, revision: old, canaries: [" + good + "]"},
+		"nothing":           {spec: "replicas: 3", want: "replicas: 3", says: "^no rollout of db is under way"},
+		"a finished canary": {spec: "replicas: 3, canaries: [" + bad + "]", want: "replicas: 3, canaries: [" + bad + "]", says: "remove it from spec.canaries"},
 		"deleted PVCs": {
 			spec: "replicas: 7, retention: {whenScaled: Delete}", previous: "replicas: 9", want: "replicas: 9, retention: {whenScaled: Delete}", says: "new, empty volumes",
 		},
