@@ -76,7 +76,7 @@ func TestReasonsNeedsAndRetryCrossTheWire(t *testing.T) {
 	d := w.evaluate(request(2)).GetDecisions()[0]
 	require.Equal(t, acmv1.Verdict_VERDICT_DEFER, d.GetVerdict())
 	require.Equal(t, "quorum.majority", d.GetReasons()[0].GetCode())
-	require.Equal(t, map[string]any{"up": 1.0, "pods": []any{"etcd-2"}}, d.GetReasons()[0].GetDetails().AsMap())
+	require.Equal(t, map[string]any{"up": 1.0, "pods": []any{"etcd-2"}, acmv1.DetailAwaitsAction: true}, d.GetReasons()[0].GetDetails().AsMap())
 	require.Equal(t, 7500*time.Millisecond, d.GetRetryAfter().AsDuration())
 	require.Equal(t, "leader.transfer", d.GetNeeds()[0].GetAction())
 	require.Equal(t, "own.note", d.GetWarnings()[0].GetCode())

@@ -32,6 +32,8 @@ func TestCordonHold(t *testing.T) {
 	approved := inspect.Verdict{Verdict: acmrequest.Approve}
 	primary := rule("cloudnative_pg.primary", v1alpha1.EndsByItself, v1alpha1.CostsPause)
 	handover := rule("leader.transfer_first", v1alpha1.EndsByItself, v1alpha1.CostsPause)
+	flush := rule("shop.flush", v1alpha1.EndsByItself, v1alpha1.CostsData)
+	flush.Kind = v1alpha1.KindAwaitsAction
 	primaryPDB := closedPDB(v1alpha1.EndsByItself)
 
 	for name, c := range map[string]struct {
@@ -42,7 +44,7 @@ func TestCordonHold(t *testing.T) {
 	}{
 		"a healthy primary of CloudNativePG": {obstacle: primaryPDB, verdict: deferred(primary)},
 		"a healthy primary of Patroni":       {obstacle: primaryPDB, verdict: needing("leader.transfer", deferred(handover))},
-		"a preparation needs the mark":       {verdict: needing("shop.flush", deferred(primary, rule("shop.flush", v1alpha1.EndsByItself, v1alpha1.CostsData)))},
+		"a preparation needs the mark":       {verdict: needing("shop.flush", deferred(primary, flush))},
 		"a PDB of an unknown owner":          {obstacle: closedPDB(""), verdict: approved},
 		"an ACM without previews":            {obstacle: primaryPDB, err: inspect.ErrUnsupported},
 		"a lagging replica of CloudNativePG": {
