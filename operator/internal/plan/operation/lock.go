@@ -157,18 +157,23 @@ func (snap *snapshot) noteRename(pod *corev1.Pod) {
 	}
 }
 
+// isPaused reports whether spec.paused holds the instance.
+func (i *instance) isPaused() bool {
+	if i.set == nil || i.isRenamedByGiveBack() {
+		return false
+	}
+	paused := i.set.Spec.Paused
+	return paused == v1alpha1.PausedAll || (paused == v1alpha1.PausedRollout && i.op.Spec.Type == v1alpha1.Deployment)
+}
+
 // applicationObstacle returns an obstacle from the application's own state: sets that disagree, a pause, another Operation's lock,
 // or a limit for the Operation's type.
 func (snap *snapshot) applicationObstacle(i *instance) v1alpha1.Reason {
 	if snap.conflict != "" {
 		return v1alpha1.Reason{Code: acmrequest.CodeConflict, Message: snap.conflict}
 	}
-	if i.set != nil && !i.isRenamedByGiveBack() {
-		paused := i.set.Spec.Paused
-		rolloutPaused := paused == v1alpha1.PausedRollout && i.op.Spec.Type == v1alpha1.Deployment
-		if paused == v1alpha1.PausedAll || rolloutPaused {
-			return v1alpha1.Reason{Code: acmrequest.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, paused, i.set.PausedBy())}
-		}
+	if i.isPaused() {
+		return v1alpha1.Reason{Code: acmrequest.CodePaused, Message: fmt.Sprintf("set %s is paused (%s); remove %s to go on", i.set.Name, i.set.Spec.Paused, i.set.PausedBy())}
 	}
 	// The index's PVs may be split between two names, so a later pod would miss some of them.
 	if pod := snap.renaming[i.indexKey()]; pod != "" {
