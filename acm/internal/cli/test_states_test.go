@@ -138,7 +138,7 @@ func TestSetting(t *testing.T) {
 		"a ConfigMap with a text":    {frozen(`"true"`), ""},
 		"quantities as texts":        {ordered(`> "10Gi"`, "9Gi"), `"9Gi" and "10Gi" are texts, which Rego orders by their characters`},
 		"images as texts":            {ordered(`>= "db:1.2"`, "db:1.3"), "are texts"},
-		"quantities as numbers":      {ordered(`== "9Gi"`, "9Gi"), ""},
+		"equal texts":                {ordered(`== "9Gi"`, "9Gi"), ""},
 		"dates as texts":             {ordered(`> "2026-01-01"`, "2027-01-01"), ""},
 		"a version as a revision": {
 			"  rego: |\n" + holdIf + `input.operation.revision_to == "v2.0.0"` + "\n" + fmt.Sprintf(waits, `{"operation": {"revision_to": "v2.0.0"}}`),

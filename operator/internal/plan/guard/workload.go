@@ -170,7 +170,7 @@ func (w *Workload) revisionOf(pod *corev1.Pod) string {
 	if hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey]; w.statefulSet != nil && hash != "" {
 		return hash
 	}
-	// give-back labels the adopted pods so, before it ends OnDelete.
+	// During give-back the StatefulSet is OnDelete, and an adopted pod is about to get the current revision as its label.
 	if s := w.statefulSet; s != nil && s.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType && s.Status.CurrentRevision != "" {
 		return s.Status.CurrentRevision
 	}
