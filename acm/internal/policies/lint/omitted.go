@@ -70,10 +70,14 @@ func holdsIfEmpty(operator *ast.Builtin, isLeft bool, other ast.Value) bool {
 		return otherIsEmpty
 	case ast.NotEqual:
 		return !otherIsEmpty
-	case ast.LessThan, ast.LessThanEq:
-		return isLeft
-	case ast.GreaterThan, ast.GreaterThanEq:
-		return !isLeft
+	case ast.LessThan:
+		return isLeft && !otherIsEmpty
+	case ast.LessThanEq:
+		return isLeft || otherIsEmpty
+	case ast.GreaterThan:
+		return !isLeft && !otherIsEmpty
+	case ast.GreaterThanEq:
+		return !isLeft || otherIsEmpty
 	}
 	return false
 }

@@ -22,6 +22,8 @@ seconds(text) := time.parse_rfc3339_ns(text) / 1000000000
 		"a key that differs":       {`flags.approved != "true"`, "flags.db.data.approved may be absent"},
 		"a label that differs":     {job + `job.metadata.labels.tier != input.application.name`, "labels.tier may be absent"},
 		"a count of zero":          {job + "job.status.succeeded == 0", "status.succeeded may be absent"},
+		"at least zero":            {job + "job.status.succeeded >= 0", "status.succeeded may be absent"},
+		"below zero":               {job + "job.status.succeeded < 0", ""},
 		"a flag that is off":       {job + "false == job.spec.manualSelector", "spec.manualSelector may be absent"},
 		"too few":                  {job + "job.spec.completions > job.status.succeeded", "status.succeeded may be absent"},
 		"too few in a function":    {job + "is_new(job)", ""},
