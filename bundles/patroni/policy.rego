@@ -68,11 +68,11 @@ defer contains r if {
 }
 
 # METADATA
-# title: A replica on another timeline is no copy
+# title: A replica that does not stream on the leader's timeline is no copy
 # description: >
 #   It runs, is Ready, and may be at a higher position than the leader. But it has none of the leader's new rows.
 # custom:
-#   codes: [patroni.wrong_timeline] # A replica does not follow the leader's timeline.
+#   codes: [patroni.wrong_timeline] # A replica does not stream from the leader, or is on another timeline.
 #   ends: repair
 #   cost: data
 # related_resources:
@@ -83,7 +83,7 @@ defer contains r if {
 	count(astray) > 0
 	r := {
 		"code": "patroni.wrong_timeline",
-		"message": sprintf("not following the leader's timeline: %s; if that lasts, rebuild it from the leader", [concat(", ", astray)]),
+		"message": sprintf("not streaming from the leader on its timeline: %s; if that lasts, its log names the cause", [concat(", ", astray)]),
 	}
 }
 

@@ -149,7 +149,7 @@ func TestConditions(t *testing.T) {
 	certs.New(t, "old").Expired().Issue(expired, "vault.default.svc")
 	certs.New(t, "new").Issue(renewed, "vault.default.svc")
 	var all []system
-	for _, c := range append(scenario.Troubles(expired, renewed), scenario.SQLTroubles()...) {
+	for _, c := range scenario.Troubles(expired, renewed) {
 		if len(chosen(t, []system{{name: c.Sample.Name}})) > 0 {
 			all = append(all, system{c.Sample.Name + "-" + c.Condition, c.Sample.Application(), c.Sample.Nodes(), c.Lives})
 		}

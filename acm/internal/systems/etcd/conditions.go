@@ -14,8 +14,15 @@ import (
 var (
 	corrupted = facts.Condition{
 		Name: "corrupt", Message: "has other data than the majority, so the alarm CORRUPT stops all reads and writes", Ends: facts.EndsWithCommand,
-		Repair:     "replace that member; see " + guide + "data_corruption/",
+		Repair:     "remove or replace that member, and only then disarm the alarm; see " + guide + "data_corruption/",
 		CopyCounts: new(false), VoteCounts: new(false),
+	}
+	// Removing a member leaves its alarms (server, v3alarm/alarms.go).
+	corruptionLeftArmed = facts.Condition{
+		Name: "corrupt_removed", Message: "refuses reads and writes with the alarm CORRUPT, although that member has been removed", Ends: facts.EndsWithCommand,
+		Repair:  alarmLeftArmed.Repair,
+		Command: alarmLeftArmed.Command,
+		Serves:  new(false),
 	}
 	// The leader raises the alarm for member 0 if no majority has the same hash (server, corrupt.go, checkPeerHashes).
 	diverged = facts.Condition{
@@ -110,13 +117,25 @@ func (c *conditionFinder) setConditions(f *facts.Facts, k *cluster, needsLogin b
 			if *m.Lag < previous.lags[pod] {
 				m.Condition = conditionOfProgress(a)
 			}
+		case k.hasRemovedAllCorrupt():
+			m.Condition = corruptionLeftArmed.With("")
 		case a.reportsAlarm("NOSPACE"):
 			m.Condition = k.conditionOfQuota().With("")
-			if needsLogin && len(m.Condition.Command) > 0 { // etcdctl then asks for the password
-				m.Condition.Command = slices.Concat(m.Condition.Command, []string{"--user=root"})
-			}
+		}
+		if needsLogin && m.Condition != nil && len(m.Condition.Command) > 0 { // etcdctl then asks for the password
+			m.Condition.Command = slices.Concat(m.Condition.Command, []string{"--user=root"})
 		}
 	}
+}
+
+// hasRemovedAllCorrupt reports whether there are alarms CORRUPT, and each names a member that is no longer in the member list.
+func (k *cluster) hasRemovedAllCorrupt() bool {
+	for id := range k.corrupt {
+		if k.registered[id] != nil {
+			return false
+		}
+	}
+	return len(k.corrupt) > 0 && k.registered != nil
 }
 
 // podsInElection returns the pods whose members could elect a leader, and know none. e may be nil.

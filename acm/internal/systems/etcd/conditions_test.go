@@ -36,6 +36,15 @@ func TestConditions(t *testing.T) {
 		require.Empty(t, besideTwo(c, 17, gone(2)))
 		require.Empty(t, besideTwo(c, 18, says(2, 0, 5, 10, 10, list)))
 	})
+	t.Run("the alarm CORRUPT outlasts its member", func(t *testing.T) {
+		alarm := &pb.AlarmMember{MemberID: 9, Alarm: pb.AlarmType_CORRUPT}
+		f := factsOf(collector(), 1, says(0, 1, 5, 9000, 9000, list, alarm.String()))
+		require.Equal(t, &corruptionLeftArmed, f.Members["pod-0"].Condition)
+
+		other := &pb.AlarmMember{MemberID: 2, Alarm: pb.AlarmType_CORRUPT}
+		require.Nil(t, factsOf(collector(), 1, says(0, 1, 5, 9000, 9000, list, alarm.String(), other.String())).Members["pod-0"].Condition)
+		require.Nil(t, factsOf(collector(), 1, says(0, 1, 5, 9000, 9000, nil, alarm.String())).Members["pod-0"].Condition, "no member list")
+	})
 	t.Run("the alarm CORRUPT blames one member, or none", func(t *testing.T) {
 		for member, want := range map[uint64]map[string]string{2: {"pod-1": "corrupt"}, 0: {"pod-2": "diverged"}} {
 			alarm := &pb.AlarmMember{MemberID: member, Alarm: pb.AlarmType_CORRUPT}

@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"assent.dev/assent/operator/api/v1alpha1"
+	"assent.dev/assent/operator/internal/model/copies"
+	"assent.dev/assent/operator/internal/model/copies/copiestest"
 )
 
 // atRemove names the Operation, and the stage of db-0.
@@ -77,9 +79,32 @@ func TestMembersWithoutPod(t *testing.T) {
 	require.True(t, firstForEditor(root).OnlyReads, "going back would leave the members as they are")
 }
 
-func TestOneCommandDeclaresAndRebuilds(t *testing.T) {
+// recorded gives each pod the record of a healthy replica.
+func recorded(in *Input) {
+	copiestest.Replicas(copies.Cluster{StatefulPods: in.StatefulPods, Pods: in.Pods})
+}
+
+func TestOneCommandRebuilds(t *testing.T) {
 	lacksTable := v1alpha1.MemberCondition{Pod: "db-1", Name: needsRebuild, Ends: v1alpha1.ConditionEndsWithCommand}
-	in := rollout("caught_up.lagging").with(labeled, withPVC, reports(lacksTable))
-	in.RejoinUndeclared = true
-	require.Regexp(t, `"rejoins_empty":"always".* create .* label .* && kubectl assent rebuild db --pod db-1`, firstForEditor(rootOf(in)).Command)
+	held := func() *Input {
+		in := rollout("caught_up.lagging").with(labeled, withPVC, reports(lacksTable))
+		in.RejoinUndeclared = true
+		return in
+	}
+	const declaresAndRebuilds = `"rejoins_empty":"always".* create .* label .* && kubectl assent rebuild db --pod db-1 `
+	t.Run("with a proof", func(t *testing.T) {
+		require.Regexp(t, declaresAndRebuilds+"-n shop$", firstForEditor(rootOf(held())).Command)
+	})
+	for name, withoutRecord := range map[string][]int{"without a record": {1}, "with a proof that has fallen": {0, 2}} {
+		t.Run(name, func(t *testing.T) {
+			in := held()
+			for _, i := range withoutRecord {
+				in.StatefulPods[i].Annotations = nil
+			}
+			root := rootOf(in)
+			require.True(t, firstForEditor(root).OnlyReads)
+			require.Regexp(t, declaresAndRebuilds+"--accept-data-loss", riskyForEditor(root).Command)
+			require.Contains(t, riskyForEditor(root).Risk, "data that only db-1 has is lost")
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/model/acmrequest"
+	"assent.dev/assent/operator/internal/model/copies"
 	"assent.dev/assent/operator/internal/model/draining"
 	"assent.dev/assent/operator/internal/model/rebuild"
 	"assent.dev/assent/operator/internal/model/spodstate"
@@ -65,17 +66,51 @@ func offerRebuild(s situation, condition string) Way {
 	if !s.canRebuild() || s.rebuildWouldWait() {
 		return Way{}
 	}
-	does := condition + "rebuild " + s.pod + " from the others; its old PVs are kept for a time"
-	w := newWay(does, s.kubectlCommand("assent", "rebuild", s.Set.Name, "--pod", s.pod), s.rightTo("patch", setResource, s.Set.Name))
+	w := s.rebuildWay(condition + "rebuild " + s.pod + " from the others; its old PVs are kept for a time")
+	if s.lacksProof() {
+		w = s.rebuildAnyway(condition + "rebuild " + s.pod + " from the others, although no copy of its data is proven")
+	}
 	// The rebuild alone would wait for that declaration. It risks nothing only for a member whose data is known to be of no use.
 	if !s.RejoinUndeclared || s.condition == nil || s.condition.Name != needsRebuild {
 		return w
 	}
-	declare := s.setChecks(does+". A Policy declares first that an empty member rejoins; if yours do not, cancel the rebuild", rejoinsAlways, "")
+	declare := s.setChecks(w.Does+". A Policy declares first that an empty member rejoins; if yours do not, cancel the rebuild", rejoinsAlways, "")
 	if declare.Command == "" {
 		return Way{}
 	}
 	return declare.followedBy(w)
+}
+
+func (s situation) rebuildWay(does string, flags ...string) Way {
+	args := slices.Concat([]string{"assent", "rebuild", s.Set.Name, "--pod", s.pod}, flags)
+	return newWay(does, s.kubectlCommand(args...), s.rightTo("patch", setResource, s.Set.Name))
+}
+
+func (s situation) rebuildAnyway(does string) Way {
+	return s.rebuildWay(does, "--accept-data-loss").
+		withRisk("data that only " + s.pod + " has is lost, unless you recover it from the old PVs while they are kept")
+}
+
+// lacksProof reports whether a rebuild of the pod would wait for a consent. A sick member gets no new proof, so its record decides.
+func (s situation) lacksProof() bool {
+	p := s.statefulPod(s.pod)
+	if p == nil { // it was not read
+		return false
+	}
+	proof := copies.RecordOf(p).Present()
+	hasReadHolders := len(s.Siblings) == 0 && len(s.StatefulPods) >= int(s.Set.Status.Replicas)
+	if proof != nil && proof.Problem == "" && !hasReadHolders {
+		return false
+	}
+	members := copies.Members(func(name string) copies.Member {
+		holder := s.statefulPod(name)
+		if holder == nil {
+			return copies.Member{}
+		}
+		return copies.MemberOf(holder, s.podNamed(name))
+	})
+	verdict, _ := members.Judge(proof)
+	return verdict == copies.Unproven
 }
 
 // rejoinsAlways are the checks of a Policy that allows rebuilds.
@@ -87,7 +122,7 @@ func rebuildLostMember(s situation) Way {
 		return offerRebuild(s, "")
 	}
 	w := offerRebuild(s, "once a Policy sets rejoins_empty, ")
-	return w.withRisk("the policy default cannot tell whether it has caught up")
+	return w.withFurtherRisk("the policy default cannot tell whether it has caught up")
 }
 
 // prefersRebuild reports whether the command rebuild comes before deleting the PVCs by hand. The policy default refuses it.
@@ -109,7 +144,7 @@ func rebuildOffDeadNode(s situation) Way {
 	if s.down == nil || len(storage.LocalPVCs(s.down)) == 0 {
 		return Way{}
 	}
-	return offerRebuild(s, "if the node will not return, ").withRisk("the rebuild continues only once the node is deleted or declared lost")
+	return offerRebuild(s, "if the node will not return, ").withFurtherRisk("the rebuild continues only once the node is deleted or declared lost")
 }
 
 // consentToRebuild offers to let the operator rebuild each member whose local disk is lost for good with its node.
@@ -198,9 +233,7 @@ func acceptLossOfMember(s situation) Way {
 	if r := spodstate.ActiveRebuild(s.statefulPod(s.pod)); r != nil && len(r.Restore) > 0 {
 		return restoreAnyway(s)
 	}
-	command := s.kubectlCommand("assent", "rebuild", s.Set.Name, "--pod", s.pod, "--accept-data-loss")
-	w := newWay("if the other members have all the data that you need, rebuild "+s.pod+" anyway", command, s.rightTo("patch", setResource, s.Set.Name))
-	return w.withRisk("data that only " + s.pod + " has is lost, unless you recover it from the old PVs while they are kept")
+	return s.rebuildAnyway("if the other members have all the data that you need, rebuild " + s.pod + " anyway")
 }
 
 // restoreAnyway offers the consent with which a waiting restore is approved like a restart.
@@ -209,8 +242,7 @@ func restoreAnyway(s situation) Way {
 	if !s.isRebuild() || r == nil || len(r.Restore) == 0 || r.AcceptDataLoss || r.Started || r.Canceled {
 		return Way{}
 	}
-	command := s.kubectlCommand("assent", "rebuild", s.Set.Name, "--pod", s.pod, "--restore", strings.Join(r.Restore, ","), "--accept-data-loss")
-	w := newWay("restore "+s.pod+" although no other member may have its present data", command, s.rightTo("patch", setResource, s.Set.Name))
+	w := s.rebuildWay("restore "+s.pod+" although no other member may have its present data", "--restore", strings.Join(r.Restore, ","), "--accept-data-loss")
 	return w.withRisk("what only " + s.pod + " has of that data stays on the replaced PV, and is not served")
 }
 

@@ -105,6 +105,9 @@ func (c Cause) withRebuild() Cause {
 	c.advice.endsWhen = "the member has a new copy of the data"
 	c.advice.needsPerson = true
 	c.advice.ways = []way{deleteMemberByHand, rebuildLostMember}
+	if c.at.prefersRebuild() { // it keeps the old PVs
+		slices.Reverse(c.advice.ways)
+	}
 	c.advice.findOut = "whether the primary has all of its data"
 	if c.at.RebuildsRefused && rebuild.Refusal(c.at.Set) == "" {
 		c.Message += ". kubectl assent rebuild needs the component rebuild, which is not installed"

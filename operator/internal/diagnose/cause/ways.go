@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,6 +73,7 @@ func (w Way) asAlternative() Way {
 func (w Way) followedBy(next Way) Way {
 	w.Command += " && " + next.Command
 	w.Needs = slices.Concat(w.Needs, next.Needs)
+	w.Risk = cmp.Or(w.Risk, next.Risk)
 	return w
 }
 

@@ -64,6 +64,7 @@ func scaledIn(in *Input) {
 }
 
 func withPVC(in *Input) {
+	recorded(in)
 	in.Set.Spec.VolumeClaimTemplates = make([]v1alpha1.VolumeClaimTemplate, 1)
 	in.Set.Spec.VolumeClaimTemplates[0].Name = "data"
 }

@@ -18,6 +18,13 @@ func (w Way) withRisk(what string) Way {
 	return w
 }
 
+func (w Way) withFurtherRisk(what string) Way {
+	if w.Risk == "" {
+		return w.withRisk(what)
+	}
+	return w.withRisk(w.Risk + "; " + what)
+}
+
 func (s situation) overrideWay(does string, args ...string) Way {
 	return newWay(does+" (set WHY first)", s.Shell.overrideCommand(s.Set.Namespace, s.Set.Name, append(args, "--pod="+s.pod)...),
 		s.rightTo("override", setResource, s.Set.Name), s.rightTo("patch", setResource, s.Set.Name))

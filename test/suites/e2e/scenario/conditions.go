@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -27,12 +28,18 @@ type Trouble struct {
 // Troubles returns all of them. The folders have the files of an expired and of a valid certificate for Vault, from different CAs.
 func Troubles(expiredDir, renewedDir string) []Trouble {
 	keys := &load.Vault{}
-	return []Trouble{
+	return slices.Concat(mariaDBTroubles(), postgreSQLTroubles(), []Trouble{
 		{"memory_alarm", labeledSample("rabbitmq").unreadyWithAlarm(), func(r *Run) []Life {
 			return []Life{{"the label", r.labelAlone, 0}, {"a release ends the alarms, one node at a time", r.curesMemoryAlarms, 0}}
 		}},
 		{"no_space", labeledSample("etcd").unreadyAtSmallQuota(), func(r *Run) []Life {
 			return []Life{{"the label", r.labelAlone, 0}, {"a release raises the quota, one member at a time", r.raisesQuota, 0}}
+		}},
+		{"corrupt", labeledSample("etcd"), func(r *Run) []Life {
+			return []Life{{"the label", r.labelForTeam, 0}, {"no alarm is disarmed before the corrupt member has gone", r.removesCorruptMember, 0}}
+		}},
+		{"allocation_disabled", labeledSample("opensearch"), func(r *Run) []Life {
+			return []Life{{"the label", r.labelForTeam, 0}, {"why begins with the setting that holds a rollout", r.enablesAllocation, 0}}
 		}},
 		{"without_pod", labeledSample("nats").withSystemAccount(), func(r *Run) []Life {
 			return []Life{{"the label", r.labelForTeam, 0}, {"servers that were scaled in are named, and removed", r.removesPeersWithoutPod, 0}}
@@ -45,7 +52,7 @@ func Troubles(expiredDir, renewedDir string) []Trouble {
 			renews := func(ctx context.Context) error { return r.loadsNewCertificate(ctx, renewedDir) }
 			return []Life{{"a restart loads the new certificate, one server at a time", renews, 0}}
 		}},
-	}
+	})
 }
 
 // unreadyWithAlarm is RabbitMQ with the readiness probe of a popular chart.

@@ -39,10 +39,14 @@ func (r *Run) showWhy(ctx context.Context, flags string) error {
 	return err
 }
 
-// labelForTeam labels the set. From then on, a user with the role edit asks why, and runs its commands.
-func (r *Run) labelForTeam(ctx context.Context) error {
+// addTeam lets a user with the role edit ask why from now on, and run its commands.
+func (r *Run) addTeam(ctx context.Context) error {
 	r.whyFlags = asTeam
-	return errors.Join(r.kubectl(ctx, "create rolebinding team --clusterrole=edit --user=team"), r.labelAlone(ctx))
+	return r.kubectl(ctx, "create rolebinding team --clusterrole=edit --user=team")
+}
+
+func (r *Run) labelForTeam(ctx context.Context) error {
+	return errors.Join(r.addTeam(ctx), r.labelAlone(ctx))
 }
 
 // wayWith returns the index of the first command that has the text, or -1.

@@ -15,8 +15,8 @@ import (
 	"assent.dev/assent/test/harness/wait"
 )
 
-// SQLTroubles are the Troubles of MariaDB's samples.
-func SQLTroubles() []Trouble {
+// mariaDBTroubles are the Troubles of MariaDB's samples.
+func mariaDBTroubles() []Trouble {
 	return []Trouble{
 		{"joining", labeledSample("galera").readyWhileCopying(), func(r *Run) []Life {
 			return []Life{{"the label", r.labelAlone, 0}, {"a member that copies its data only needs time", r.waitsForJoiner, 1}}
@@ -26,8 +26,8 @@ func SQLTroubles() []Trouble {
 		}},
 		{"stopped", labeledSample("mysql-replication"), func(r *Run) []Life {
 			return []Life{
-				{"the label", r.allowRebuilds, 0},
-				{"a replica that lacks a table holds a drain, and one command rebuilds it", r.rebuildsReplica, 0},
+				{"a replica that lacked a table before the label is rebuilt at a price", r.rebuildsUnprovenReplica, 0},
+				{"one whose copies are on record is rebuilt without", r.rebuildsProvenReplica, 0},
 				{"a replica that somebody has stopped is started", r.startsReplica, 0},
 			}
 		}},
@@ -211,17 +211,42 @@ func (r *Run) runSQLAsTold(ctx context.Context, told toldCause, pod string) erro
 	return r.shell(ctx, "/usr/bin/"+strings.Replace(inPod, " -p ", " -p"+password+" -h "+host+" ", 1))
 }
 
-// rebuildsReplica makes the broken replica stop with error 1146 at the next write.
-func (r *Run) rebuildsReplica(ctx context.Context) error {
+// dropsTable makes the broken replica stop with error 1146 at the next write.
+func (r *Run) dropsTable(ctx context.Context) error {
 	r.outage = true // that replica is no copy
-	if err := r.runOn(ctx, brokenReplica, "SET sql_log_bin = 0", "DROP TABLE app.writes"); err != nil {
+	return r.runOn(ctx, brokenReplica, "SET sql_log_bin = 0", "DROP TABLE app.writes")
+}
+
+// rebuildsUnprovenReplica needs the consent, since a primary that has returned empty causes the same error.
+func (r *Run) rebuildsUnprovenReplica(ctx context.Context) error {
+	if err := errors.Join(r.dropsTable(ctx), r.addTeam(ctx), r.allowRebuilds(ctx)); err != nil {
 		return err
 	}
+	return r.rebuildsForDrain(ctx, func() error {
+		return r.takeRisk(ctx, "error 1146", "--accept-data-loss", "data that only "+brokenReplica+" has is lost")
+	})
+}
+
+func (r *Run) rebuildsProvenReplica(ctx context.Context) error {
+	record := []string{"get", "spod", brokenReplica, `--output=jsonpath={.metadata.annotations.assent\.dev/copies}`}
+	other, err := r.pod(ctx, otherReplica)
+	if err != nil {
+		return err
+	}
+	// The other replica has just restarted, and counts as a copy from then on.
+	if err := errors.Join(r.shows(ctx, record, string(other.UID)), r.dropsTable(ctx)); err != nil {
+		return err
+	}
+	return r.rebuildsForDrain(ctx, func() error { return r.followWhy(ctx, "error 1146", "assent rebuild") })
+}
+
+// rebuildsForDrain requires that the broken replica holds a drain until one command has rebuilt it.
+func (r *Run) rebuildsForDrain(ctx context.Context, followWhy func() error) error {
 	node, err := r.holdsDrain(ctx, "needs_rebuild")
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(r.checkStops(0, ""), r.followWhy(ctx, "error 1146", "assent rebuild")); err != nil {
+	if err := errors.Join(r.checkStops(0, ""), followWhy()); err != nil {
 		return err
 	}
 	return errors.Join(r.endsDrain(ctx, node), r.runOn(ctx, brokenReplica, "SELECT COUNT(*) FROM app.writes"))
