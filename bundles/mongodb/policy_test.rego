@@ -123,6 +123,12 @@ test_a_member_is_removed_before_its_pod_goes if {
 	needs(on("steady", [scale_in("db-0"), agent])) == {"leader.transfer"}
 }
 
+test_a_pod_that_is_no_member_holds_nothing_and_goes_at_once if {
+	testing.expect(on("removed", [deploy("db-1")]), "approve", set())
+	just_started := {"pods": {"db-3": {"since": data.apps.mongodb_test.recorded.removed.now - 1}}}
+	testing.expect(on("removed", [scale_in("db-3"), just_started]), "approve", set())
+}
+
 test_an_unknown_configuration_lists_everybody if {
 	testing.expect(judge(json.remove(world_of("removed", [scale_in("db-3")]), ["facts/raw/mongodb/hosts"])), "defer", {"mongodb.still_member"})
 }

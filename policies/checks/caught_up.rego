@@ -3,6 +3,7 @@
 # description: |
 #   Before a pod stops, all other members must have caught up with the leader. A broken member does not wait for the others. A member that is
 #   catching up is left alone for a while, unless the step is a rollback, or corrects the update that it has just had.
+#   No step waits for a pod with the condition `not_a_member` that has run for two minutes.
 #
 #   Where a zone goes at once, a pod does not wait for the others of its zone that are being restarted, or that share no shard and no vote with it.
 #   It does wait until each pod that has the new revision has caught up, and until the zone before has.
@@ -120,7 +121,18 @@ awaited := {"lagging": named(lagging), "unknown": named(others - lagging)} if {
 	data.acm.pod.goes_with_zone
 	others := {name | some name, member in data.facts.members; name != input.operation.pod; not is_well(member); not is_spared(name)}
 	lagging := {name | some name in others; lags(data.facts.members[name])}
+} else := {"lagging": named(lagging), "unknown": input.target.others.unknown} if {
+	some example in input.target.others.lagging.examples
+	is_outsider(example)
+	lagging := {name | some name, member in data.facts.members; name != input.operation.pod; lags(member); not is_outsider(name)}
 } else := input.target.others
+
+# The application does without the pod, and nobody is adding it. An operator or an agent gets two minutes to do that.
+is_outsider(name) if {
+	data.facts.members[name].condition.name == "not_a_member"
+	not input.in_flight[name]
+	input.now >= data.facts.pods[name].since + 120
+}
 
 # A count with examples. As in the input.
 named(names) := {"count": count(names), "examples": array.slice(sort(names), 0, 10)}

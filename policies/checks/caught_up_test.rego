@@ -227,3 +227,20 @@ test_an_unhealthy_member_without_a_role_waits_only_beside_lag if {
 		row[1] == ("guard.data_unknown" in d.codes)
 	}
 }
+
+outsider := {"caught_up": false, "voter": false, "condition": {"name": "not_a_member", "message": "is no member", "ends": "command", "copy_counts": false}}
+
+beside_outsider(seconds) := {"pods": {"db-3": {"since": testing.now - seconds}}, "members": {"db-3": object.union({"healthy": true}, outsider)}}
+
+test_a_pod_that_is_no_member_holds_nothing if testing.expect(ask(beside_outsider(120)), "approve", set())
+
+test_a_pod_that_is_no_member_hides_no_member_that_lags if {
+	d := ask(object.union(beside_outsider(120), {"members": {"db-2": behind}}))
+	message(d) == "not caught up: db-2"
+}
+
+test_a_pod_that_may_be_about_to_join_is_awaited if {
+	testing.expect(ask(beside_outsider(119)), "defer", {"caught_up.lagging"})
+	joins := {"in_flight": {"db-3": {"type": "scale-out"}}}
+	testing.expect(ask(object.union(beside_outsider(120), joins)), "defer", {"caught_up.lagging"})
+}

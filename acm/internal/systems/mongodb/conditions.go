@@ -60,7 +60,7 @@ func (s *replicaSet) setConditions(members map[string]*facts.Member, e *facts.El
 	}
 	stuck := outsiders.Observe(outside, now)
 	for pod, m := range answered {
-		members[pod].Condition = s.conditionOfState(m)
+		members[pod].Condition = s.conditionOfState(pod, m)
 		if stuck[pod] && members[pod].Condition == nil {
 			members[pod].Condition = lasting[pod]
 		}
@@ -68,12 +68,15 @@ func (s *replicaSet) setConditions(members map[string]*facts.Member, e *facts.El
 }
 
 // conditionOfState returns the condition that a member reports itself, or nil.
-func (s *replicaSet) conditionOfState(m *member) *facts.Condition {
+func (s *replicaSet) conditionOfState(pod string, m *member) *facts.Condition {
+	_, isListed := s.configured[pod]
 	switch {
 	case m.TooStale && s.primary == "": // a resync needs a primary, and the member that it could catch up from may be down
 		return nil
 	case m.TooStale: // it has put itself into maintenance mode, too
 		return tooStale.With("")
+	case s.primary != "" && !isListed:
+		return notAMember.With("")
 	case m.Backup == fsyncLock:
 		return locked.With("")
 	case m.State == client.Recovering && m.Own().Maintenance > 0:
@@ -102,10 +105,7 @@ func (s *replicaSet) conditionOfOutsider(pod string, m *member, e *facts.Electio
 		return nil
 	}
 	seen := s.best.MemberAt(c.Host)
-	switch {
-	case !listed:
-		return notAMember.With("")
-	case seen.Health != 1, m.State == client.Removed, m.State == client.New:
+	if seen.Health != 1 || m.State == client.Removed || m.State == client.New {
 		return cannotJoin.With(seen.HeartbeatError)
 	}
 	return nil

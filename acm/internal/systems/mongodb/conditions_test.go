@@ -47,7 +47,7 @@ func TestConditions(t *testing.T) {
 		"idle":         {recording: "steady", want: names{}},
 		"initial sync": {recording: "initial_sync", want: names{"db-3": "initial_sync"}},
 		"a lock":       {recording: "backups", want: names{"db-1": "locked"}},
-		"removed":      {recording: "removed", want: names{"db-3": "not_a_member"}, late: true},
+		"removed":      {recording: "removed", want: names{"db-3": "not_a_member"}},
 		"rollback":     {recording: "steady", change: func(a answers) { setState(a, "db-1", client.Rollback) }, want: names{"db-1": "rollback"}},
 		"recovering":   {recording: "steady", change: func(a answers) { setState(a, "db-1", client.Recovering) }, want: names{"db-1": "recovering"}},
 		"maintenance":  {recording: "steady", change: startMaintenance, want: names{"db-1": "maintenance"}},
