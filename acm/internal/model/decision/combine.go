@@ -245,9 +245,11 @@ func parseReason(value any) (Reason, string) {
 	return r, ""
 }
 
+// detailsOfACM change how a reason is treated, so a rule may not set them.
+var detailsOfACM = []string{acmv1.DetailAwaitsAction, acmv1.DetailAwaitsRemoval, floorDetail, missingDetail, silentDetail}
+
 // setOptionalKey stores one optional key of a reason, and returns what is wrong with its value, or "". It ignores unknown keys.
 func (r *Reason) setOptionalKey(key string, value any) string {
-	var ok bool
 	switch key {
 	case "code", "message":
 		return ""
@@ -258,10 +260,12 @@ func (r *Reason) setOptionalKey(key string, value any) string {
 		}
 		r.RetryAfter = time.Duration(math.Ceil(seconds * float64(time.Second)))
 	case "details":
-		r.Details, ok = value.(map[string]any)
-		if !ok {
+		details, isObject := value.(map[string]any)
+		if !isObject {
 			return "its details are not an object"
 		}
+		r.Details = maps.Clone(details)
+		maps.DeleteFunc(r.Details, func(name string, _ any) bool { return slices.Contains(detailsOfACM, name) })
 	case "disabled":
 		r.Disabled = value == true
 	case "postponed":

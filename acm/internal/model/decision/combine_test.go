@@ -96,6 +96,13 @@ func TestTakeDisablesWhatAStopIgnores(t *testing.T) {
 	require.Len(t, q.Disabled, 1, "another policy may let go of nothing")
 }
 
+func TestARuleCannotSetTheDetailsOfTheACM(t *testing.T) {
+	details := map[string]any{"queue": 7, "awaits_action": true, "awaits_removal": true, "floor_verdict": "deny", "missing_collectors": "x"}
+	j := Combine(Outcome{Defer: []any{said("team.busy", "details", details)}})
+	require.Equal(t, map[string]any{"queue": 7}, j.Reasons[0].Details)
+	require.Len(t, details, 5, "other decisions share the rule's value")
+}
+
 func TestAMalformedReasonQuotesWhatWasGiven(t *testing.T) {
 	j := Combine(Outcome{Defer: []any{map[string]any{"code": "x", "message": "m"}}})
 	require.Contains(t, j.Reasons[0].Message, `{"code":"x","message":"m"}`)

@@ -94,8 +94,6 @@ func (c Cause) withSickness(s Sickness) Cause {
 		c.Message += ". A restart has not helped"
 	case s.Errs:
 		c.Message += ". That error comes from the server, so a restart may not help"
-	case strings.Contains(s.Problem, "No restart helps"): // the collector has said it
-		c.advice.ways = nil
 	}
 	return c
 }

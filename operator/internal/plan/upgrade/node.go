@@ -324,8 +324,8 @@ func (p *planner) commandWaitsFor(m *member) string {
 	if len(p.lackingNodes()) > max(p.maxLacking(), begun) {
 		return "other nodes of the pool that are unavailable"
 	}
-	if pod := p.successorThatMayReturn(m); pod != "" {
-		return "the successor of " + pod + " to be Ready on another node, since it tolerates the cordon"
+	if workload := p.successorThatMayReturn(m); workload != "" {
+		return "the new pod of " + workload + " to be Ready on another node, since it tolerates the cordon"
 	}
 	return ""
 }

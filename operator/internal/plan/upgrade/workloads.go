@@ -68,6 +68,8 @@ type MovedWorkload struct {
 	Ready int `json:"ready"`
 	// MovedBefore is true if it has also had a pod on a node that is upgraded now.
 	MovedBefore bool `json:"movedBefore,omitempty"`
+	// MayReturn is true if a pod that has left tolerates the cordon.
+	MayReturn bool `json:"mayReturn,omitempty"`
 }
 
 // Owner is what a workload's own object says. The zero value means that it could not be read.
@@ -137,8 +139,9 @@ func (p *planner) noteMovedPods(m *member, pods []Pod) {
 		switch {
 		case at >= 0:
 			m.Moved[at].Ready = max(m.Moved[at].Ready, ready)
+			m.Moved[at].MayReturn = m.Moved[at].MayReturn || pod.ToleratesCordon
 		case ready > 0:
-			m.Moved = append(m.Moved, MovedWorkload{Workload: pod.Workload, Ready: ready})
+			m.Moved = append(m.Moved, MovedWorkload{Workload: pod.Workload, Ready: ready, MayReturn: pod.ToleratesCordon})
 		}
 	}
 }
@@ -199,16 +202,15 @@ func (s *shortage) afterDrain() string {
 	return fmt.Sprintf("after the drain of %s, %s; repair that, or add --skip %[1]s to go on without these pods", s.node, s.text)
 }
 
-// successorThatMayReturn names a drained pod whose successor tolerates the cordon, and is not known to run on another node, or returns "".
-// The scheduler may place that successor a while after the node has become empty.
+// successorThatMayReturn names a moved workload whose new pod tolerates the cordon, and is not known to run on another node, or returns "".
+// The scheduler may place that pod a while after the node has become empty.
 func (p *planner) successorThatMayReturn(m *member) string {
 	if m.successorsAreAway {
 		return ""
 	}
-	for _, pod := range m.drained {
-		at := m.indexOfMoved(pod.Workload)
-		if pod.ToleratesCordon && at >= 0 && (!p.useOrRequestSurvey() || p.shortageOf(m, m.Moved[at]) != nil) {
-			return pod.Name
+	for _, moved := range m.Moved {
+		if moved.MayReturn && (!p.useOrRequestSurvey() || p.shortageOf(m, moved) != nil) {
+			return moved.String()
 		}
 	}
 	m.successorsAreAway = true

@@ -96,9 +96,12 @@ func TestMovedWorkloads(t *testing.T) {
 		f.pods = []Pod{{Name: "shop/b", UID: "b", Owner: "web", Workload: web, Pending: true}}
 		f.endJob("n0", "")
 		require.Equal(t, []string{"drain n0"}, f.started)
+		f.resumeWith(Request{})
+		f.answerClear("n0")
+		require.Empty(t, f.started, "a resumed run waits too")
 		f.pods = []Pod{podOn("n1", "b")}
 		f.settle()
-		require.Equal(t, []string{"drain n0", "command n0"}, f.started)
+		require.Equal(t, []string{"command n0"}, f.started)
 	})
 	t.Run("the result names what a skipped node's workload still lacks", func(t *testing.T) {
 		for replicas, want := range map[int][]string{2: nil, 3: {"Deployment shop/web has 2 of 3 Ready pods"}} {
