@@ -81,6 +81,7 @@ defer contains r if {
 	input.target.goes_down == true
 	astray := [pod | some pod in data.facts.raw.patroni.detached; pod != input.operation.pod]
 	count(astray) > 0
+	not data.acm.pod.restarts_stuck_follower
 	r := {
 		"code": "patroni.wrong_timeline",
 		"message": sprintf("not streaming from the leader on its timeline: %s; if that lasts, its log names the cause", [concat(", ", astray)]),

@@ -86,6 +86,13 @@ test_what_the_library_denies_is_denied if {
 
 test_a_replica_that_does_not_replay_stops_the_others if "caught_up.lagging" in on("replay_paused", [deploy("db-1")]).codes
 
+test_two_replicas_that_do_not_stream_do_not_wait_for_each_other if {
+	shut_out := {"caught_up": false, "condition": {"name": "not_streaming", "message": "does not stream", "ends": "command", "copy_counts": false}}
+	both := object.union(raw({"detached": ["db-1", "db-2"]}), {"members": {"db-1": shut_out, "db-2": shut_out}})
+	on("wrong_timeline", [deploy("db-2"), both]).codes & {"patroni.wrong_timeline", "caught_up.lagging"} == set()
+	"patroni.wrong_timeline" in on("wrong_timeline", [deploy("db-0"), both]).codes
+}
+
 test_a_replica_on_the_wrong_timeline_stops_the_others_and_may_go_itself if {
 	"patroni.wrong_timeline" in on("wrong_timeline", [deploy("db-1")]).codes
 	testing.expect(on("wrong_timeline", [deploy("db-2"), {"operation": {"waiting_since": 1764540000}}]), "approve", set())

@@ -38,9 +38,18 @@ starts_over if input.operation.rollback == true
 
 starts_over if input.operation.replaces_update == true
 
-starts_over if {
+starts_over if is_stuck
+
+is_stuck if {
 	input.target.member.condition.copy_counts == false
 	input.target.member.condition.ends != "itself"
+}
+
+# The step restarts a follower that is no copy, and will not become one by itself. Two of them would wait for each other for ever.
+restarts_stuck_follower if {
+	is_stuck
+	input.target.is_leader == false
+	input.operation.leaves == false
 }
 
 # The names of all shards that the pod has a copy of. A pod with more than 20 costs a scan of all shards. Rules that do not need the names

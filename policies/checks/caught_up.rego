@@ -83,6 +83,7 @@ waits_for_others if {
 	not input.target.member.healthy == false
 	not lack_room
 	not leaves_bad_update
+	not data.acm.pod.restarts_stuck_follower
 }
 
 # The first pod that has the new revision, is back, and has not caught up. Undefined if there is none.

@@ -244,3 +244,14 @@ test_a_pod_that_may_be_about_to_join_is_awaited if {
 	joins := {"in_flight": {"db-3": {"type": "scale-out"}}}
 	testing.expect(ask(object.union(beside_outsider(120), joins)), "defer", {"caught_up.lagging"})
 }
+
+stuck(ends) := {"caught_up": false, "condition": {"name": "paused", "message": "has paused", "ends": ends, "copy_counts": false}}
+
+test_members_that_are_stuck_do_not_wait_for_each_other if {
+	both := {"members": {"db-1": stuck("configuration"), "db-2": stuck("configuration")}}
+	testing.expect(ask(both), "approve", set())
+	testing.expect(ask(object.union(both, {"operation": {"pod": "db-0"}})), "defer", {"caught_up.lagging"})
+	"caught_up.lagging" in ask(object.union(both, {"operation": {"type": "scale-in"}})).codes
+	"caught_up.lagging" in ask({"members": {"db-1": stuck("itself"), "db-2": behind}}).codes
+	"caught_up.lagging" in ask({"members": {"db-0": stuck("command"), "db-2": behind}, "operation": {"pod": "db-0"}}).codes
+}

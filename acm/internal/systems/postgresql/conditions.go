@@ -32,7 +32,7 @@ var (
 	// Resuming would shut this server down ("Administrator's Overview" in that chapter).
 	settingTooLow = facts.Condition{
 		Name: "setting_too_low", Message: "has stopped replaying WAL", Ends: facts.EndsWithConfiguration,
-		Repair: "raise that setting to the value that its log names, and restart it",
+		Repair: "raise that setting to the value that its log names, and restart it", CopyCounts: new(false),
 	}
 	// Resuming would promote this server (the documentation of recovery_target_action).
 	atRecoveryTarget = facts.Condition{
