@@ -161,6 +161,9 @@ func (g *cluster) buildMember(t *node) *facts.Member {
 	if v := t.clusterView(); v != nil { // a node keeps its ID in nodes.conf (the cluster specification, "Cluster node attributes")
 		m.DirectoryID = v.Self.ID
 		m.Term = v.Self.Epoch
+		// A master that returns before a failover passes its loss on to its replicas, which do not restart. Its offset is then that of its
+		// snapshot, or 0 (the Redis documentation, "Safety of replication when master has persistence turned off"). 0 would mean unknown.
+		m.Position = 1 + t.Value.Offset
 	}
 	return m
 }

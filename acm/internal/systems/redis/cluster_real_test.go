@@ -131,6 +131,30 @@ func TestSixRealServersLiveThroughEverythingThatIsCollected(t *testing.T) {
 	})
 }
 
+// A master that is back before a failover keeps its node ID, and its replica copies from it without a restart.
+func TestRealMasterThatReturnsWithoutItsKeys(t *testing.T) {
+	c := redistest.NewNodes(t, "127.0.80", "--appendonly", "no", "--cluster-replica-no-failover", "yes")
+	c.Collector = newClusterCollector()
+	c.Join()
+	pods := c.Pods(0, 1, 2, 3, 4, 5)
+	c.Until("all is well", pods, wholeCluster)
+	master := client.Secrets{}.Server(net.JoinHostPort(c.Address(1), "6379"))
+	defer func() { _ = master.Close() }()
+	key := "a" // in a slot of redis-1
+	for master.Set(t.Context(), key, make([]byte, 1<<16), 0).Err() != nil {
+		key += "a"
+	}
+	before := c.Until("the key", pods, wholeCluster).Members["redis-1"]
+
+	c.Kill(1)
+	c.Start(1)
+	after := c.Until("its return", pods, wholeCluster).Members["redis-1"]
+	require.Equal(t, facts.RoleLeader, after.Role)
+	require.Equal(t, before.DirectoryID, after.DirectoryID)
+	require.Positive(t, after.Position)
+	require.Less(t, after.Position, before.Position)
+}
+
 func TestAServerWithoutClusterSupportSaysSo(t *testing.T) {
 	c := redistest.NewNodes(t, "127.0.81", "--cluster-enabled", "no")
 	c.Collector = newClusterCollector()
