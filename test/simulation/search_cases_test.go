@@ -120,7 +120,24 @@ var knownHistories = []knownHistory{
 		name:   "copies without such an ID restart in turn",
 		setups: "label replicas 3, label database 3 no-ids", events: "retire n2, empty db-0, empty db-1", clears: "n2",
 	},
-	{name: "a member that was drained earlier holds no node", setups: "label MODEL 2, label MODEL 3", events: "drain n1, write, retire n1", clears: "n1"},
+	{
+		name:   "a copy returns from a backup",
+		setups: "label MODEL 2, label database 2 no-positions", events: "retire n1, stop db-0, revert db-0, start db-0",
+	},
+	{
+		name:   "such a copy takes writes while the operator is down",
+		setups: "label database 2", events: "retire n1, stop db-0, revert db-0, operator-down, start db-0, write, operator-up",
+	},
+	{name: "a copy that returns at its position holds no node", setups: "label database 2", events: "retire n1, stop db-0, start db-0", clears: "n1"},
+	{
+		name:   "copies without positions restart in turn",
+		setups: "label database 3 no-positions", events: "retire n2, stop db-0, start db-0, stop db-1, start db-1", clears: "n2",
+	},
+	{
+		name:   "a rollout keeps the proof of a kept PV with shards",
+		setups: "label database 3 shards rebuilds", events: "retire n0, roll, idle", clears: "n0",
+	},
+	{name: "a member that was drained earlier holds no node", setups: "label MODEL 2, label MODEL 3, label MODEL 3 rebuilds", events: "drain n1, write, retire n1", clears: "n1"},
 	{name: "such a leader is not rebuilt", setups: "label database 2", events: "slip db-1, rebuild db-0"},
 	{name: "such a leader holds no node once it has returned", setups: "label database 2", events: "slip db-1, start db-0, unlag, retire n0", clears: "n0"},
 	{name: "a follower that has crashed is swapped", setups: "LiStatefulSet database 2", events: "stop db-1, retire n1", clears: "n1"},

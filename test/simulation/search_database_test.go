@@ -29,8 +29,8 @@ type database struct {
 	isStalled bool
 	// lagging is the running member that gets no keys, as an asynchronous replica whose link is down.
 	lagging *disk
-	// hidesHistory is true for a system without IDs of its histories.
-	hidesHistory bool
+	// hidesHistory is true for a system without IDs of its histories, and hidesPosition for one that does not say how far a member is.
+	hidesHistory, hidesPosition bool
 	// shards is nil if each member has all keys.
 	shards            []*shard
 	lastKey, lineages int
@@ -191,6 +191,9 @@ func (db *database) collect() []inprocess.Report {
 		member := &inprocess.Member{Role: "follower", Healthy: new(true), CaughtUp: new(db.hasCaughtUp(s)), Unknown: map[string]string{}}
 		if !db.hidesHistory {
 			member.History = []string{cmp.Or(s.lineage, "cluster")}
+		}
+		if !db.hidesHistory && !db.hidesPosition && db.shards == nil {
+			member.Position = int64(1 + len(s.keys))
 		}
 		if db.leaderOf(s.pod) == s.pod {
 			member.Role = "leader"

@@ -40,6 +40,9 @@ var dataVerbs = []verb{
 	{"wipe", "The files of the stopped X are deleted", (*historyRun).stoppedPods, func(r *historyRun, pod string) {
 		r.oracle.wipe(r.db.diskOfPod(r.pod(pod)))
 	}},
+	{"revert", "The files of the stopped X are restored from a backup without its newest key", (*historyRun).stoppedPods, func(r *historyRun, pod string) {
+		r.oracle.revert(r.db.diskOfPod(r.pod(pod)))
+	}},
 	{"lag", "X runs, but misses a new key and all later ones", (*historyRun).podsThatMayLag, (*historyRun).beginLag},
 	{"slip", "X misses a new key, and its leader's process stops at once", (*historyRun).followers, (*historyRun).crashAheadOf},
 	{"unlag", "The lagging member gets keys again", when(func(r *historyRun) bool { return r.db.lagging != nil }), func(r *historyRun, _ string) { r.db.lagging = nil }},

@@ -91,7 +91,7 @@ func beginHistory(t *testing.T, s setup, seed uint64) *historyRun {
 	r.lastNode = machines - 1
 	r.vanished = map[string]time.Time{}
 	r.oracle = &oracle{w: r.World}
-	r.db = &database{w: r.World, oracle: r.oracle, model: s.model, hidesHistory: s.has(lacksIDs)}
+	r.db = &database{w: r.World, oracle: r.oracle, model: s.model, hidesHistory: s.has(lacksIDs), hidesPosition: s.has(lacksOffsets)}
 	if s.has(hasShards) {
 		r.db.shards = newShards()
 	}

@@ -31,6 +31,7 @@ const (
 	removesFirst = "removes-first"
 	sharesNodes  = "shares-nodes"
 	lacksIDs     = "no-ids"
+	lacksOffsets = "no-positions"
 	hasShards    = "shards"
 	hasTwoPVCs   = "two-pvcs"
 	isAutoscaled = "autoscaled"
@@ -43,6 +44,7 @@ var optionWords = map[string]string{
 	removesFirst: "swap.order: RemoveFirst",
 	sharesNodes:  "no anti-affinity",
 	lacksIDs:     "no IDs of histories",
+	lacksOffsets: "no positions in its histories",
 	hasShards:    "three shards of two copies",
 	hasTwoPVCs:   "a second PVC without keys",
 	isAutoscaled: "Karpenter as its drainer",

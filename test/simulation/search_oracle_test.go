@@ -75,6 +75,16 @@ func (o *oracle) wipe(d *disk) {
 	}
 }
 
+// revert takes the newest key from the disk, which keeps the ID of its history.
+func (o *oracle) revert(d *disk) {
+	before := *d
+	o.wipe(d)
+	keys := sets.List(before.keys)
+	d.keys = sets.New(keys[:max(0, len(keys)-1)]...)
+	d.lineage = before.lineage
+	d.isComplete = before.isComplete
+}
+
 // dateLosses notes which losses Assent can see by now.
 func (o *oracle) dateLosses(running []server) {
 	if o.w.operatorAway {

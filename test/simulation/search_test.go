@@ -194,7 +194,7 @@ func playLongHistory(t *testing.T, seed uint64) *historyRun {
 	if s.kind == ownSet && random.IntN(3) == 0 {
 		s.options = append(s.options, removesFirst)
 	}
-	for _, option := range []string{lacksIDs, hasTwoPVCs, isAutoscaled, hasNetworkPV} {
+	for _, option := range []string{lacksIDs, hasTwoPVCs, isAutoscaled, hasNetworkPV, lacksOffsets} {
 		if random.IntN(4) == 0 {
 			s.options = append(s.options, option)
 		}
@@ -220,7 +220,7 @@ var weights = map[string]int{
 	"write": 24, "retire": 5, "mark": 4, "rebuild": 4, "scale": 4, "recreate": 4, "restore": 12, "free": 8,
 	"lose": 2, "replace": 2, "cut": 2, "discard": 2, "empty": 2, "stop": 2, "stall": 3, "crowd": 2, "crash": 3,
 	"reopen": 8, "return": 10, "start": 8, "uncrowd": 6, "unstall": 4, "unpause": 10, "resume": 12, "guard": 12,
-	"operator-down": 2, "operator-up": 14, "acm-down": 2, "acm-up": 14, "wipe": 6, "unlag": 6, "move": 4, "consolidate": 4, "force": 6,
+	"operator-down": 2, "operator-up": 14, "acm-down": 2, "acm-up": 14, "wipe": 6, "revert": 6, "unlag": 6, "move": 4, "consolidate": 4, "force": 6,
 }
 
 // draw returns the index of one of the events, by their weights.

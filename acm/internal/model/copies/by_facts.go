@@ -50,12 +50,14 @@ func maxLagOf(options *decision.Options) float64 {
 // byFacts returns the statement about a member of a policy that reads the members' progress.
 func (p *Prover) byFacts(s subject) *decision.Copies {
 	c := p.judge(s)
-	if c == nil || p.mayHaveRejoinedEmpty(s.member) {
-		return c
+	if c == nil {
+		return nil
 	}
-	c.History = historyOf(s.member)
 	if c.Ahead {
 		c.Term = s.member.Term
+	}
+	if !p.isBehind(s) {
+		c.History = historyOf(s.member)
 	}
 	// A replica that replays its log after a restart has less than before, and so has one that is seeded from a backup.
 	if s.member.Role == facts.RoleLeader || isTrue(s.member.CaughtUp) {
@@ -64,11 +66,13 @@ func (p *Prover) byFacts(s subject) *decision.Copies {
 	return c
 }
 
-// mayHaveRejoinedEmpty reports whether the member's history says nothing about its data: an emptied member has the shared ID again
-// before it has copied anything. With that ID, the operator would count it as the copy that it was.
-func (p *Prover) mayHaveRejoinedEmpty(m *facts.Member) bool {
-	isBehind := m.Role != facts.RoleLeader && (isFalse(m.CaughtUp) || m.Unknown["caught_up"] != "")
-	return isBehind && m.DirectoryID == "" && !p.findLeaders().hasOtherHistory(m)
+// isBehind reports whether the member's history says nothing about its data yet: one that was emptied or restored from a backup has its
+// ID before it has copied anything. With that ID, the operator would count it as the copy that it was.
+func (p *Prover) isBehind(s subject) bool {
+	m := s.member
+	lacksLog := m.Role != facts.RoleLeader && (isFalse(m.CaughtUp) || m.Unknown["caught_up"] != "")
+	lacksShard := func(class *facts.Class) bool { return !slices.Contains(class.InSync, s.name) }
+	return (lacksLog || slices.ContainsFunc(p.classesOf(s.name), lacksShard)) && !p.findLeaders().hasOtherHistory(m)
 }
 
 func (p *Prover) judge(s subject) *decision.Copies {

@@ -363,11 +363,18 @@ func TestHistoryIsTheDirectorysIfThereIsOne(t *testing.T) {
 	require.Equal(t, []string{"own"}, f.statements()["db-1"].History)
 }
 
-func TestHistoryThatAnEmptyClusterRepeatsIsNotStated(t *testing.T) {
-	f := replicated("db-0", "db-1")
-	f.members["db-0"].History = []string{"a"}
-	f.members["db-0"].HistoryRepeats = true
-	require.Empty(t, f.statements()["db-0"].History)
+func TestHistoryIsStatedOnceAMemberHasCaughtUp(t *testing.T) {
+	f := replicated("db-0", "db-1", "db-2")
+	for name, m := range f.members {
+		m.DirectoryID = name
+	}
+	f.shard("a", "db-0", "db-1", "db-2").InSync = []string{"db-0", "db-2"}
+	f.members["db-2"].CaughtUp = new(false)
+	f.members["db-2"].Lag = new(5.0)
+	all := f.statements()
+	require.Equal(t, []string{"db-0"}, all["db-0"].History)
+	require.Empty(t, all["db-1"].History, "it lacks a shard")
+	require.Empty(t, all["db-2"].History, "it lacks the log")
 }
 
 func TestTermOfALeaderThatIsAhead(t *testing.T) {

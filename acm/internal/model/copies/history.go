@@ -56,11 +56,8 @@ func continues(a, b []string) bool {
 // historyOf returns the IDs by which the operator notices that the member's volume was emptied. The directory's own ID is the better
 // one: an emptied member that rejoins gets the shared history back, but not its shards.
 func historyOf(m *facts.Member) []string {
-	switch {
-	case m.DirectoryID != "":
+	if m.DirectoryID != "" {
 		return []string{m.DirectoryID}
-	case m.HistoryRepeats:
-		return nil
 	}
 	return m.History
 }

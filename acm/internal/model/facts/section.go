@@ -224,7 +224,6 @@ func completeMember(first, second *Member) *Member {
 	m.SilentSince = max(m.SilentSince, second.SilentSince)
 	m.KeepsUp = m.KeepsUp || second.KeepsUp
 	m.Term = cmp.Or(m.Term, second.Term)
-	m.HistoryRepeats = m.HistoryRepeats || second.HistoryRepeats
 	m.Unknown = stillUnknown(&m, first.Unknown, second.Unknown)
 	return &m
 }

@@ -138,8 +138,6 @@ type Member struct {
 	Term int64 `json:"-"`
 	// Position is how much of History the member has, in the system's own unit; 0 if unknown. Only the proof of copies reads it.
 	Position int64 `json:"-"`
-	// HistoryRepeats is true if members that all start empty may get the same History again. Only the proof of copies reads it.
-	HistoryRepeats bool `json:"-"`
 }
 
 // SetUnknown records why these fields are unknown.

@@ -219,7 +219,6 @@ func (k *cluster) followsLeader(a *answer) bool {
 func (k *cluster) setStatus(m *facts.Member, a *answer) {
 	follows := k.followsLeader(a)
 	m.History = []string{strconv.FormatUint(a.status.GetHeader().GetClusterId(), 16)}
-	m.HistoryRepeats = true // the ID is a hash of the first members' peer URLs and the token (etcd's RaftCluster.genID)
 	m.Healthy = new(follows && !k.corrupt[a.memberID()])
 	if k.corrupt[a.memberID()] {
 		m.DiskError = "etcd has raised the alarm CORRUPT"

@@ -61,7 +61,6 @@ func TestRecordedAnswers(t *testing.T) {
 		require.Equal(t, []int{3, 3, 3}, []int{ct.Healthy(f), ct.CaughtUp(f), ct.Voters(f)})
 		require.Len(t, f.Members["etcd-0"].History, 1)
 		require.NotEqual(t, "0", f.Members["etcd-0"].History[0])
-		require.True(t, f.Members["etcd-0"].HistoryRepeats)
 		require.Equal(t, f.Members["etcd-0"].History, f.Members["etcd-1"].History)
 	})
 	t.Run("a killed member is a voter that is down", func(t *testing.T) {

@@ -69,14 +69,13 @@ func (m Member) LosingPVC() Member {
 	return m
 }
 
-// RunsOnNewVolumes reports whether the member runs, and its record does not show on which volumes yet.
+// RunsOnNewVolumes reports whether the member runs, and its record does not show on which volumes and data yet.
 func (m Member) RunsOnNewVolumes() bool {
 	r := decode(m.record)
 	if m.run == "" || r.Present() == nil {
 		return m.run != ""
 	}
-	mayGetNewOrigin := r.History == "" && r.Run != m.run
-	return mayGetNewOrigin || (r.Volumes.Node != "" && r.Volumes.Node != m.runsOn)
+	return r.Run != m.run || (r.Volumes.Node != "" && r.Volumes.Node != m.runsOn)
 }
 
 // hasLost reports whether the volumes are gone, or are about to go.

@@ -39,9 +39,10 @@ type Volumes struct {
 	// Node and NodeUID are empty if all the data is known to outlive the node.
 	Node    string    `json:"node,omitempty"`
 	NodeUID types.UID `json:"nodeUID,omitempty"`
-	// Origin is the first ID of the history that the ACM has seen there without a break. Without IDs it is the result of
-	// ProcessOf, since the member may have restarted on an emptied volume.
+	// Origin changes when the ACM sees a history there that does not continue the last one.
 	Origin string `json:"origin,omitempty"`
+	// Since is the result of ProcessOf for the last start at which the files may have been deleted, or restored from a backup.
+	Since string `json:"since,omitempty"`
 }
 
 // IsSamePlace reports whether both are the same disks, whatever data they have.
@@ -49,8 +50,13 @@ func (v Volumes) IsSamePlace(other Volumes) bool {
 	return maps.Equal(v.PVCs, other.PVCs) && v.Node == other.Node && v.NodeUID == other.NodeUID
 }
 
-// Equal reports whether both are the same disks with the same history.
-func (v Volumes) Equal(other Volumes) bool { return v.IsSamePlace(other) && v.Origin == other.Origin }
+// HasSameHistory reports whether both are the same disks with the same history, however much of it they have.
+func (v Volumes) HasSameHistory(other Volumes) bool {
+	return v.IsSamePlace(other) && v.Origin == other.Origin
+}
+
+// Equal reports whether both are the same disks, and no data can have gone from them in between.
+func (v Volumes) Equal(other Volumes) bool { return v.HasSameHistory(other) && v.Since == other.Since }
 
 // Holder is a member that had a copy, with the volumes that it had then.
 type Holder struct {
@@ -90,6 +96,8 @@ type Record struct {
 	Term string `json:"term,omitempty"`
 	// Run is the result of RunOf when both were last checked. The member counts as a copy only during that run.
 	Run string `json:"run,omitempty"`
+	// Process is the result of ProcessOf at that time.
+	Process string `json:"process,omitempty"`
 	// Proofs are about the present volumes and earlier ones, the newest first.
 	Proofs []Proof `json:"proofs,omitempty"`
 }
@@ -208,7 +216,7 @@ func (r *Record) ForPVC() *Record {
 	if r == nil {
 		return nil
 	}
-	kept := &Record{Volumes: r.Volumes, History: r.History}
+	kept := &Record{Volumes: r.Volumes, History: r.History, Process: r.Process}
 	if p := r.Present(); p != nil && p.Stopped {
 		kept.Proofs = []Proof{*p}
 	}

@@ -23,6 +23,8 @@ const (
 	// slowPoll is how old the proof of a running member may get. fastPoll applies while a member that has just started catches up.
 	slowPoll = 30 * time.Second
 	fastPoll = time.Second
+	// catchUpPoll is shorter than the time for which the operation planner lets the next stop wait for a member's record.
+	catchUpPoll = 3 * time.Second
 	// maxHolders limits a group of a stopped member's proof, which grows as its holders pass the data on.
 	maxHolders = 6
 )
@@ -82,6 +84,10 @@ type member struct {
 	record      *copies.Record
 	// runs is true if it may take writes. isFresh is true if its proof is from the present answer.
 	runs, isFresh bool
+	// hasRunOn is true if it runs in the process that its record had before this plan.
+	hasRunOn bool
+	// isCatchingUp is true if it has restarted, and counts as the copy that it was once it has caught up.
+	isCatchingUp bool
 	// isUndeclared is true if the policy proves no copies anymore.
 	isUndeclared bool
 }
@@ -114,6 +120,9 @@ func Make(in Input) Plan {
 	p.leadMayHaveMoved = leadMayHaveMoved(p.members, in.Statements)
 	for _, m := range p.members {
 		p.identify(m)
+	}
+	for _, m := range p.members {
+		p.confirmRun(m)
 	}
 	for _, m := range p.members {
 		p.prove(m)
@@ -168,6 +177,7 @@ func newPlanner(in Input) *planner {
 		// The status says whether the volumes are local, and it may still be about the last Pod.
 		isPlaceKnown := m.statefulPod.Status.Node == pod.Spec.NodeName
 		m.runs = podstate.Ready(pod) && isPlaceKnown && !isAboutToStop && !nodestate.Lost(in.Nodes[pod.Spec.NodeName])
+		m.hasRunOn = m.runs && m.record != nil && m.record.Process == copies.ProcessOf(pod)
 		for _, pvc := range PVCsOf(pod) {
 			p.users[pvc]++
 		}
@@ -226,9 +236,16 @@ func (p *planner) nextPoll() time.Duration {
 	delay := slowPoll
 	for _, m := range p.members {
 		if m.runs && (len(p.Statements) > 0 || m.record != nil || !p.Answered) {
-			readyFor := p.Now.Sub(podstate.PodCondition(m.pod, corev1.PodReady).LastTransitionTime.Time)
-			delay = min(delay, max(readyFor/2, fastPoll))
+			delay = min(delay, max(p.readyFor(m)/2, fastPoll))
+		}
+		if m.isCatchingUp {
+			delay = min(delay, catchUpPoll)
 		}
 	}
 	return delay
+}
+
+// readyFor returns for how long the Pod of a running member has been Ready.
+func (p *planner) readyFor(m *member) time.Duration {
+	return p.Now.Sub(podstate.PodCondition(m.pod, corev1.PodReady).LastTransitionTime.Time)
 }

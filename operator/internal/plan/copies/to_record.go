@@ -53,23 +53,11 @@ func (p *planner) identify(m *member) {
 		r.History = ""
 	}
 	if len(statement.History) > 0 {
-		// The first ID of a run is no break. The ACM may state none until the member has caught up.
-		isFirstOfRun := r.History == "" && r.Run == copies.RunOf(m.pod)
-		if !isFirstOfRun && !slices.Contains(statement.History, r.History) {
+		if r.History != "" && !slices.Contains(statement.History, r.History) {
 			r.Volumes.Origin = statement.History[0]
 		}
 		r.History = statement.History[0]
 	}
-	if !isStated {
-		return
-	}
-	if r.History == "" {
-		r.Volumes.Origin = copies.ProcessOf(m.pod)
-	}
-	if len(statement.History) > 0 || r.History == "" {
-		r.Run = copies.RunOf(m.pod)
-	}
-	r.Term = termOf(statement)
 }
 
 // recordOnPVCs returns the record that the PVCs have kept, or nil. If that has no proof, the member has run on them unseen.
@@ -149,7 +137,7 @@ func (p *planner) prove(m *member) {
 		}
 		r.Prove(proof)
 		m.isFresh = proof.Problem == ""
-	case present == nil || present.Of.Origin != r.Volumes.Origin:
+	case present == nil || !present.Of.Equal(r.Volumes):
 		r.Prove(copies.Proof{Problem: "the ACM has not seen its data yet"})
 	default:
 		if p.Answered {
@@ -198,6 +186,7 @@ func (p *planner) passOn(r *copies.Record) {
 			continue
 		}
 		for n, group := range proof.Groups {
+			p.renewByPosition(group)
 			proof.Groups[n] = p.withHeirs(group)
 			p.notePositions(proof.Groups[n])
 		}
@@ -246,7 +235,7 @@ func (p *planner) withHeirs(group []copies.Holder) []copies.Holder {
 	return all[:min(len(all), maxHolders)]
 }
 
-// stillHas reports whether the holder's pod has the same volumes, with the same history.
+// stillHas reports whether the holder's pod has the same volumes, with the data that they had.
 func (p *planner) stillHas(h copies.Holder) bool {
 	m := p.members[h.Pod]
 	return m != nil && m.record != nil && m.record.Volumes.Equal(h.Volumes)
