@@ -378,7 +378,7 @@ func (h *acmHooks) refresh(_, application string) {
 
 // askCopies answers at once, from facts that are collected for this request.
 func (w *World) askCopies(_ context.Context, set *v1alpha1.LiStatefulSet) (map[string]*acmv1.Copies, error) {
-	if !w.acmUp {
+	if !w.acmUp || w.pollsFail {
 		return nil, errors.New("there is no ACM")
 	}
 	w.application(set.ApplicationName()).collectAtOnce()

@@ -208,6 +208,20 @@ func TestScaleInAfterAShortAbsenceOfTheOperator(t *testing.T) {
 	r.requireNoFailure(t)
 }
 
+// Both PVCs are from before the guard, and db-1 has stopped with the last copy of a key.
+func TestScaleInBeforeTheFirstRecord(t *testing.T) {
+	for _, s := range expandModels("label MODEL 2 deletes") {
+		t.Run(s, func(t *testing.T) {
+			t.Parallel()
+			r := mustReplay(t, "1: "+s+": unguard, discard data-db-0, discard data-db-1, stop db-0, write, stop db-1, start db-0")
+			r.pollsFail = true
+			r.play(incident{verb: "guard"})
+			r.play(incident{verb: "scale", target: "1"})
+			r.requireNoFailure(t)
+		})
+	}
+}
+
 func expandModels(setups string) (all []string) {
 	for s := range strings.SplitSeq(setups, ", ") {
 		all = append(all, strings.Replace(s, "MODEL", string(withFacts), 1))

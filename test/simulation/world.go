@@ -89,6 +89,8 @@ type World struct {
 	orderlySince time.Time
 	sessions     int
 	acmUp        bool
+	// pollsFail is true while the ACM decides steps, and does not answer the polls for copies.
+	pollsFail bool
 	// acmAway and operatorAway keep each from coming back.
 	acmAway, operatorAway bool
 	// careless takes the ACM's place when it is set.

@@ -260,7 +260,7 @@ func (b *batch) evaluatePolicy(ctx context.Context, policy contract.Policy, i *d
 	if d.Verdict == decision.Approve {
 		d.Trial = q.TrialOf(b.empty)
 		if i.Stage != decision.StageAdd {
-			d.Copies = b.proverOf(visible.snapshot).Of(i.Pod)
+			d.Copies = b.proverOf(visible.snapshot).OfStep(i.Step)
 		}
 	}
 	prepares := countsAsPreparing(i, d.Judgement, q.Options)

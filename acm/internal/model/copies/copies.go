@@ -93,29 +93,47 @@ func (p *Prover) mayHaveUnreadLeader() bool {
 // Of returns the statement for the approval of a pod's step. It returns nil if the policy proves no copies, or if the last record is to stay.
 func (p *Prover) Of(name string) *decision.Copies { return p.statementAbout(name, true) }
 
+// OfStep is Of, but it is never silent about the release of a scale-in under a policy that proves copies.
+// For a member without a record, the operator would take silence for a policy under which whenScaled: Delete is the consent.
+func (p *Prover) OfStep(step decision.Step) *decision.Copies {
+	c := p.Of(step.Pod)
+	if c == nil && step.Type == decision.ScaleIn && step.Stage == decision.StageRelease && p.provesCopies(p.optionsOf(step.Set, step.Pod)) {
+		return unproven(step.Pod + " has stopped")
+	}
+	return c
+}
+
+// optionsOf may return nil. The key has no step, so that an override for one kind of step does not change what is true of the data.
+func (p *Prover) optionsOf(set, pod string) *decision.Options {
+	return p.policy.Options(decision.OptionsKey{Application: p.application.Name, Namespace: p.application.Namespace, Set: set, Pod: pod})
+}
+
+func (p *Prover) provesCopies(options *decision.Options) bool {
+	if options == nil {
+		return false
+	}
+	guard, _ := options.Checks["guard"].(map[string]any)
+	isDeclared := guard["data"] == "on_disk" || guard["data"] == "in_memory" || guard["rejoins_empty"] == "always"
+	return guard["data"] != "unreplicated" && (p.manifest.ReadsProgress || isDeclared)
+}
+
 func (p *Prover) statementAbout(name string, isAboutToStop bool) *decision.Copies {
 	pod := p.snapshot.Pods().Get(name)
 	if pod == nil || pod.Missing() {
 		return nil
 	}
-	// The key has no step, so that an override for one kind of step does not change what is true of the data.
-	options := p.policy.Options(decision.OptionsKey{Application: p.application.Name, Namespace: p.application.Namespace, Set: pod.Set, Pod: name})
-	if options == nil {
-		return nil
-	}
-	guard, _ := options.Checks["guard"].(map[string]any)
+	options := p.optionsOf(pod.Set, name)
 	switch {
-	case guard["data"] == "unreplicated":
+	case !p.provesCopies(options):
 		return nil
-	case p.manifest.ReadsProgress:
-		s := p.subjectOf(name, pod, options)
-		s.failoverKeepsWrites = guard["failover"] == "keeps_writes"
-		s.isAboutToStop = isAboutToStop
-		return p.byFacts(s)
-	case guard["data"] == "on_disk", guard["data"] == "in_memory", guard["rejoins_empty"] == "always":
+	case !p.manifest.ReadsProgress:
 		return p.byDeclaration(name, pod)
 	}
-	return nil
+	guard, _ := options.Checks["guard"].(map[string]any)
+	s := p.subjectOf(name, pod, options)
+	s.failoverKeepsWrites = guard["failover"] == "keeps_writes"
+	s.isAboutToStop = isAboutToStop
+	return p.byFacts(s)
 }
 
 // byDeclaration takes the pods of one set that serve side by side for copies of each other.

@@ -377,6 +377,16 @@ func TestHistoryIsStatedOnceAMemberHasCaughtUp(t *testing.T) {
 	require.Empty(t, all["db-2"].History, "it lacks the log")
 }
 
+func TestOfStep(t *testing.T) {
+	release := decision.Step{Type: decision.ScaleIn, Stage: decision.StageRelease, Set: "db", Pod: "db-1"}
+	require.Nil(t, plain(nil, "db-0").prover().OfStep(release), "whenScaled: Delete is the consent")
+	require.Nil(t, plain(map[string]any{"data": "unreplicated"}, "db-0").prover().OfStep(release))
+	require.False(t, plain(map[string]any{"data": "on_disk"}, "db-0").prover().OfStep(release).Proven)
+	require.False(t, replicated("db-0").prover().OfStep(release).Proven)
+	release.Type = decision.Swap
+	require.Nil(t, replicated("db-0").prover().OfStep(release), "a swap always needs the recorded proof")
+}
+
 func TestTermOfALeaderThatIsAhead(t *testing.T) {
 	f := replicated("db-0", "db-1")
 	f.members["db-0"].Term = 7

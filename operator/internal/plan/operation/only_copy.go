@@ -31,7 +31,7 @@ func (snap *snapshot) onlyCopyObstacle(i *instance, tracked *approval.Tracked) v
 		return v1alpha1.Reason{}
 	case loss == "" && isApproved && snap.rebuildGivesUpData(i):
 		return snap.unprovenRebuildObstacle(i, snap.proofOf(i, tracked))
-	case loss == "" && isApproved && snap.scaleInGivesUpData(i) && (snap.proofOf(i, tracked) != nil || snap.missesProof(i)):
+	case loss == "" && isApproved && snap.scaleInGivesUpData(i) && (snap.proofOf(i, tracked) != nil || snap.missesProof(i, tracked)):
 		loss = "the scale-in deletes the PVCs of " + i.spec.Pod
 	case loss == "":
 		return v1alpha1.Reason{}

@@ -75,7 +75,7 @@ func (snap *snapshot) idleMember(name string) copies.Member {
 // The approval and the result may be nil.
 func (snap *snapshot) proofOf(i *instance, tracked *approval.Tracked) *copies.Proof {
 	record := copies.RecordOf(i.old.statefulPod)
-	if tracked == nil || tracked.Copies == nil || tracked.Pod != i.spec.Pod {
+	if tracked == nil || tracked.Copies == nil || tracked.Pod != i.spec.Pod || isUnprovenRelease(i, tracked) {
 		return record.Present()
 	}
 	proof := snap.membersFor(i).Resolve(*tracked.Copies)
@@ -83,6 +83,17 @@ func (snap *snapshot) proofOf(i *instance, tracked *approval.Tracked) *copies.Pr
 		proof.Of = record.Volumes
 	}
 	return &proof
+}
+
+// isUnprovenRelease reports whether the approval only says that the release of a scale-in needs the recorded proof. It may be nil.
+func isUnprovenRelease(i *instance, tracked *approval.Tracked) bool {
+	if i.op.Spec.Type != v1alpha1.ScaleIn || i.status.stage != v1alpha1.StageRelease {
+		return false
+	}
+	if tracked == nil {
+		return i.lastDecision.LackedProof
+	}
+	return tracked.Copies != nil && !tracked.Copies.Proven
 }
 
 // recordProof writes the approval's statement into the StatefulPod that gets the grant for a stop.
@@ -97,9 +108,9 @@ func (snap *snapshot) recordProof(i *instance, s *v1alpha1.StatefulPod, tracked 
 	}
 }
 
-// missesProof reports whether a member without a proof may have data, although the policy proves the copies of the other members.
+// missesProof reports whether a member without a proof may have data, although the policy proves copies.
 // Such a member has run while the operator or the ACM did not see it.
-func (snap *snapshot) missesProof(i *instance) bool {
+func (snap *snapshot) missesProof(i *instance, tracked *approval.Tracked) bool {
 	s := i.old.statefulPod
 	mayHaveData := func(name string) bool {
 		pvc := snap.pvcs[name]
@@ -108,6 +119,9 @@ func (snap *snapshot) missesProof(i *instance) bool {
 	}
 	if s == nil || !slices.ContainsFunc(spodstate.PVCNames(s), mayHaveData) {
 		return false
+	}
+	if isUnprovenRelease(i, tracked) {
+		return true
 	}
 	for _, other := range snap.statefulPods {
 		if other.Spec.Set == s.Spec.Set && copies.RecordOf(other).Present() != nil {
