@@ -72,9 +72,9 @@
 // TestEveryHistory plays every sequence of the steps in exhaustiveVerbs, and goes on from each state only once. No two members are alike,
 // since the first leads and the last is scaled in. A failure prints its shortest history, and a command that replays it.
 //
-// Only the drawn histories have outages of the ACM, lag, shards, rollouts, autoscalers, overrides, and steps that do not wait for the
-// operator. No history has several sets, a quorum, a hostPath, a takeover between two polls, a lost write of the operator, files that
-// are deleted under a running process, or an older backup that is restored inside a PVC.
+// Only the drawn histories have outages of the ACM, lag, shards, backups that are restored inside a PVC, rollouts, autoscalers, overrides,
+// and steps that do not wait for the operator. No history has several sets, a quorum, a hostPath, a PV that names several hosts, a takeover
+// between two polls, a lost write of the operator, files that change under a running process, or a follower that drops keys for its leader.
 //
 // # Guarded StatefulSets
 //
