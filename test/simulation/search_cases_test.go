@@ -137,7 +137,10 @@ var knownHistories = []knownHistory{
 		name:   "a rollout keeps the proof of a kept PV with shards",
 		setups: "label database 3 shards rebuilds", events: "retire n0, roll, idle", clears: "n0",
 	},
-	{name: "a member that was drained earlier holds no node", setups: "label MODEL 2, label MODEL 3, label MODEL 3 rebuilds", events: "drain n1, write, retire n1", clears: "n1"},
+	{
+		name:   "a member that was drained earlier holds no node",
+		setups: "label MODEL 2, label MODEL 3, label MODEL 3 rebuilds", events: "drain n1, write, retire n1", clears: "n1",
+	},
 	{name: "such a leader is not rebuilt", setups: "label database 2", events: "slip db-1, rebuild db-0"},
 	{name: "such a leader holds no node once it has returned", setups: "label database 2", events: "slip db-1, start db-0, unlag, retire n0", clears: "n0"},
 	{name: "a follower that has crashed is swapped", setups: "LiStatefulSet database 2", events: "stop db-1, retire n1", clears: "n1"},
