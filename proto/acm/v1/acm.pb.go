@@ -2708,6 +2708,7 @@ type Decision struct {
 	Empty bool `protobuf:"varint,20,opt,name=empty,proto3" json:"empty,omitempty"`
 	// For an approval: who else has the pod's data. The operator records it with the pod's volumes, and gives them up only against a proof.
 	// Absent if the policy proves no copies, or if the ACM cannot tell and the member takes no writes. The last record then stays.
+	// At the release of a scale-in, one without a proof says that the record decides, and that a member without a record keeps its PVCs.
 	Copies        *Copies `protobuf:"bytes,21,opt,name=copies,proto3" json:"copies,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2898,7 +2899,7 @@ type Copies struct {
 	// At most 16, one for each part of the data, such as shards with the same replicas. A proof without a group says that the member has no data.
 	Groups []*CopyGroup `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
 	// An ID that changes when the member starts on an empty volume, and then the IDs that it continues. At most 4, of 128 bytes each.
-	// Empty if the system has none. A proof that names this member falls once its earlier ID is not among them.
+	// Empty if the system has none, and while the member is behind. A proof that names this member falls once its earlier ID is not among them.
 	History []string `protobuf:"bytes,3,rep,name=history,proto3" json:"history,omitempty"`
 	// Why there is no proof, as a clause such as "db-1 has not caught up".
 	Problem string `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`

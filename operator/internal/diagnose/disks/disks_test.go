@@ -412,6 +412,32 @@ func TestHostPaths(t *testing.T) {
 		c.Pods[0].OwnerReferences[0].Kind = "ReplicaSet"
 		require.Len(t, holdsOn(c, 0), 1)
 	})
+	for name, test := range map[string]struct {
+		owner   string
+		restart corev1.RestartPolicy
+		holds   int
+	}{
+		"a pod without an owner":       {"", corev1.RestartPolicyAlways, 1},
+		"an operator's pod":            {"Cluster", corev1.RestartPolicyAlways, 1},
+		"a Deployment that may move":   {"ReplicaSet", corev1.RestartPolicyAlways, 0},
+		"a static pod":                 {"Node", corev1.RestartPolicyAlways, 0},
+		"a Job":                        {"Job", corev1.RestartPolicyOnFailure, 0},
+		"the pod of a node's debugger": {"", corev1.RestartPolicyNever, 0},
+	} {
+		t.Run("the folder of "+name, func(t *testing.T) {
+			c := atZero("")
+			pod := storage.TemplatePod(&c.Sets[0])
+			pod.Name = "db"
+			pod.Spec.NodeName = "n0"
+			pod.Spec.RestartPolicy = test.restart
+			if test.owner != "" {
+				pod.OwnerReferences = []metav1.OwnerReference{{Kind: test.owner, Controller: new(true)}}
+			}
+			c.Pods = []corev1.Pod{*pod}
+			noSet(c)
+			require.Len(t, holdsOn(c, 0), test.holds)
+		})
+	}
 }
 
 func TestHeldNodeWarnings(t *testing.T) {

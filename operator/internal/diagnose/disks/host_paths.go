@@ -75,9 +75,18 @@ func (c *Cluster) keepsStateOn(pod *corev1.Pod, node *corev1.Node) bool {
 	if pod.Labels[v1alpha1.LabelSet] != "" || pod.Labels[appsv1.StatefulSetPodNameLabel] != "" {
 		return true
 	}
+	runsOnce := pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
+	if runsOnce || podstate.Terminal(pod) || len(storage.DataHostPaths(pod)) == 0 {
+		return false
+	}
 	controller := metav1.GetControllerOfNoCopy(pod)
-	isDeployment := controller != nil && controller.Kind == "ReplicaSet"
-	return isDeployment && !podstate.Terminal(pod) && len(storage.DataHostPaths(pod)) > 0 && c.selectsOnly(pod, node)
+	switch {
+	case controller == nil:
+		return true
+	case controller.Kind == "ReplicaSet":
+		return c.selectsOnly(pod, node)
+	}
+	return controller.Kind != "DaemonSet" && controller.Kind != "Node"
 }
 
 // hasPlacedMember reports whether a StatefulPod of the set has recorded its node.
