@@ -2,6 +2,7 @@ package draining
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,6 +26,28 @@ func Surges(set *v1alpha1.LiStatefulSet) bool {
 		return !RemovesFirst(set)
 	}
 	return ClusterOf(set) != nil
+}
+
+// surgingBundles are those whose systems let a new pod join an only one, and then hand over to it.
+var surgingBundles = []string{"etcd", "patroni", "redis"}
+
+// CouldSurge reports whether the set has one pod that a drain stops, and only lacks disruption.onlyPod: Surge to get a second one.
+// policies are the namespace's, as far as the caller has read them.
+func CouldSurge(set *v1alpha1.LiStatefulSet, policies []v1alpha1.Policy) bool {
+	facts := workload.FactsOf(set)
+	if ConsentsToSurge(set) || ptr.Deref(set.Spec.Replicas, 1) != 1 || !facts.Guard.Holds(v1alpha1.HeldDrains) {
+		return false
+	}
+	if !workload.Of(set).Creates() {
+		return ClusterOf(set) != nil
+	}
+	bundle := set.Spec.Policy
+	if at := slices.IndexFunc(policies, func(p v1alpha1.Policy) bool { return p.Name == bundle }); at >= 0 {
+		bundle = policies[at].Spec.Extends
+	}
+	// Other sets of the application may have further members.
+	isAlone := set.ApplicationName() == set.Name
+	return isAlone && !RemovesFirst(set) && slices.Contains(surgingBundles, bundle)
 }
 
 // ClusterOf returns the Cluster of CloudNativePG that owns all pods of a stand-in, or nil. The set may be nil.

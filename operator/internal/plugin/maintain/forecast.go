@@ -291,7 +291,7 @@ func (s *survey) freePlaces(pool, pending []string, maxNodes int) (free int, fin
 // While a node is out, pods may be starting for this upgrade, so they count as Ready.
 func (s *survey) findingsOn(nodes []string, nodeIsOut bool) (findings []finding) {
 	for _, node := range nodes {
-		findings = append(findings, slices.Concat(s.unreadyNodeFindings(node), s.fixedObstaclesOn(node), s.returningPodsOn(node))...)
+		findings = append(findings, slices.Concat(s.unreadyNodeFindings(node), s.fixedObstaclesOn(node), s.returningPodsOn(node), s.onlyPodsOn(node))...)
 	}
 	findings = append(findings, s.onlyCopies(nodes)...)
 	findings = append(findings, s.supplyFindings(nodes)...)

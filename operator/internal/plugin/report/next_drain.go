@@ -27,9 +27,18 @@ func (r *Reporter) describeNextDrain(ctx context.Context, set *snapshot.Set) str
 		return permanent
 	}
 	if next := drainability.Current(set.LiStatefulSet); next != nil && next.Status == metav1.ConditionFalse {
-		return ". A drain would wait: " + next.Text()
+		return ". A drain would wait: " + next.Text() + r.offerSecondPod(set)
 	}
-	return describeForecast(set)
+	return describeForecast(set) + r.offerSecondPod(set)
+}
+
+// offerSecondPod returns how the set's only pod can be drained without an outage, to be added to a sentence, or "".
+func (r *Reporter) offerSecondPod(set *snapshot.Set) string {
+	way := set.Causes(r.Shell, r.Now, nil).SecondPod()
+	if way.Command == "" {
+		return ""
+	}
+	return ". To drain its only pod without an outage, " + way.Does + ": " + way.Command
 }
 
 // describeForecast returns why mode Enforce would hold a drain of an observed set, to be added to a sentence, or "".

@@ -25,6 +25,13 @@ func (r *Reporter) addWays(ctx context.Context, c *Cause) {
 	}
 	mayRun := func(w cause.Way) bool { return firstLackingRight(w) < 0 }
 	ways, withheld := c.root.WaysFor(mayRun)
+	switch second := c.root.SecondPod(); {
+	case second.Command == "":
+	case mayRun(second):
+		ways = slices.Insert(ways, 0, second)
+	default:
+		withheld = append(withheld, second)
+	}
 	c.WaysOut = ways
 	for _, w := range withheld {
 		does, _, _ := strings.Cut(w.Does, " (set ") // of no use without the command
