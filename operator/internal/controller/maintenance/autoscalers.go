@@ -12,7 +12,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"assent.dev/assent/operator/api/v1alpha1"
 	"assent.dev/assent/operator/internal/diagnose/disks"
@@ -32,13 +35,17 @@ func (c *Controller) keepFromAutoscaler(ctx context.Context, req reconcile.Reque
 	again := reconcile.Result{RequeueAfter: disksRetry}
 	view := disks.Autoscaled{Node: &corev1.Node{}}
 	exists, err := kube.Get(ctx, c.deps.Cached, req.NamespacedName, view.Node, kube.Shared)
-	if err != nil || !exists || !disks.IsAutoscaled(view.Node) {
+	if err != nil || !exists {
 		return reconcile.Result{}, err
+	}
+	_, hasIdleDisk := c.idleDisksOn.Load(req.Name)
+	if !hasIdleDisk && !disks.IsAutoscaled(view.Node) {
+		return reconcile.Result{}, nil
 	}
 	if !c.deps.Rights.Allow(ctx, "", kube.PatchNodes) {
 		return again, nil
 	}
-	found, err := c.readAutoscaled(ctx, &view)
+	found, err := c.readAutoscaled(ctx, &view, hasIdleDisk)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
@@ -51,14 +58,16 @@ func (c *Controller) keepFromAutoscaler(ctx context.Context, req reconcile.Reque
 		return reconcile.Result{RequeueAfter: conflictRetry}, nil
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("recording the local disks of node %s: %w", req.Name, err)
-	case isWatched:
+	}
+	c.idleDisksOn.Delete(req.Name)
+	if isWatched {
 		return again, nil
 	}
 	return reconcile.Result{}, nil
 }
 
 // readAutoscaled adds the node's pods to the view, and returns its disks if they are needed.
-func (c *Controller) readAutoscaled(ctx context.Context, view *disks.Autoscaled) ([]disks.Disk, error) {
+func (c *Controller) readAutoscaled(ctx context.Context, view *disks.Autoscaled, hasIdleDisk bool) ([]disks.Disk, error) {
 	cached := &kube.Reads{From: c.deps.Cached}
 	view.Pods = kube.List(ctx, cached, &corev1.PodList{}, kube.AboutNode(view.Node.Name), kube.Shared).Items
 	view.Sets = kube.List(ctx, cached, &v1alpha1.LiStatefulSetList{}, kube.Shared).Items
@@ -67,7 +76,7 @@ func (c *Controller) readAutoscaled(ctx context.Context, view *disks.Autoscaled)
 	}
 	var err error
 	view.StatefulPods, err = c.statefulPodsOn(ctx, view.Node.Name)
-	if err != nil || !view.NeedsDisks() {
+	if err != nil || (!hasIdleDisk && !view.NeedsDisks()) {
 		return nil, err
 	}
 	return c.readDisks(ctx, c.deps.Live, view.Node)
@@ -87,9 +96,14 @@ func (c *Controller) watchAutoscaledNodes(mgr ctrl.Manager) error {
 	autoscalerFields := func(n *corev1.Node) any {
 		return []bool{nodestate.IsKarpenters(n), nodestate.IsUnneeded(n), nodestate.IsKeptFromAutoscaler(n)}
 	}
+	found := make(chan event.GenericEvent)
+	if err := c.watchForIdleDisks(mgr, found); err != nil {
+		return err
+	}
 	return builder.ControllerManagedBy(mgr).Named("autoscalers").WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
 		Watches(&v1alpha1.StatefulPod{}, gathered, builder.WithPredicates(fieldsChanged(statefulPodFields))).
 		Watches(&corev1.Pod{}, gathered, builder.WithPredicates(fieldsChanged(podFields))).
 		Watches(&corev1.Node{}, gathered, builder.WithPredicates(fieldsChanged(autoscalerFields))).
+		WatchesRawSource(source.Channel(found, &handler.EnqueueRequestForObject{})).
 		Complete(reconcile.Func(c.keepFromAutoscaler))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -49,6 +50,8 @@ type Controller struct {
 	deps kube.Deps
 	Options
 	reliances reliances
+	// idleDisksOn has the names of the Nodes that searchIdleDisks has found, until they remember their disks.
+	idleDisksOn sync.Map
 }
 
 // New creates the controller. Every field of deps is needed but Session and Approvals.

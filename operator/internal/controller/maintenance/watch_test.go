@@ -12,6 +12,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/config"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"assent.dev/assent/operator/api/v1alpha1"
@@ -25,7 +26,9 @@ import (
 // run starts the controller under a manager, whose caches are running already, as in the program.
 func (w *world) run(clock *clocktesting.FakePassiveClock) {
 	cp, _ := live.Cluster(w.T)
-	mgr, err := ctrl.NewManager(cp.Config(), ctrl.Options{Scheme: live.Scheme(w.T), Metrics: metricsserver.Options{BindAddress: "0"}})
+	mgr, err := ctrl.NewManager(cp.Config(), ctrl.Options{
+		Scheme: live.Scheme(w.T), Metrics: metricsserver.Options{BindAddress: "0"}, Controller: config.Controller{SkipNameValidation: new(true)},
+	})
 	require.NoError(w, err)
 	for _, kind := range []client.Object{&v1alpha1.PodIndex{}, &v1alpha1.StatefulPod{}, &v1alpha1.Operation{}, &corev1.Pod{}, &corev1.Node{}} {
 		_, err := mgr.GetCache().GetInformer(w.Context(), kind)

@@ -26,6 +26,10 @@ const (
 // IsKarpenters reports whether Karpenter manages the node.
 func IsKarpenters(n *corev1.Node) bool { return metav1.HasLabel(n.ObjectMeta, LabelKarpenterPool) }
 
+// MayHaveAutoscaler reports whether an autoscaler could manage the node. cluster-autoscaler matches Nodes with its machines by
+// spec.providerID (getNotRegisteredNodes), and --max-bulk-soft-taint-count limits its taint, or turns it off.
+func MayHaveAutoscaler(n *corev1.Node) bool { return IsKarpenters(n) || n.Spec.ProviderID != "" }
+
 // IsUnneeded reports whether cluster-autoscaler means to delete the node.
 func IsUnneeded(n *corev1.Node) bool {
 	return slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintUnneeded })
