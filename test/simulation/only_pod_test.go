@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -75,6 +76,40 @@ func (r *onlyPodRun) awaitOnly(pod string) {
 	})
 }
 
+// troubledDrains each end with one pod.
+var troubledDrains = map[string]func(*onlyPodRun){
+	"uncordon while the second pod finds no node": func(r *onlyPodRun) {
+		r.crowd(true)
+		r.drain()
+		r.await("a second pod", func() bool { return r.pod("db-0-i1") != nil })
+		r.cordon(false)
+		r.awaitOnly("db-0")
+	},
+	"full quota": func(r *onlyPodRun) {
+		r.API.Hooks.Admit = func(wr apiserver.Write) error {
+			if pod, isPod := wr.After.(*corev1.Pod); isPod && wr.Verb == apiserver.Create && strings.HasSuffix(pod.Name, "-i1") {
+				return apierrors.NewForbidden(corev1.Resource("pods"), pod.Name, errors.New("exceeded quota"))
+			}
+			return r.admitWrite(wr)
+		}
+		r.drain()
+		r.runAWhile()
+		require.Len(r.t, r.API.Objects(statefulPodKind), 2)
+		r.cordon(false)
+		r.awaitOnly("db-0")
+	},
+	"the first pod stays while the second does not catch up": func(r *onlyPodRun) {
+		r.db.isStalled = true
+		r.drain()
+		r.runAWhile()
+		r.cordon(false)
+		r.runAWhile()
+		require.NotNil(r.t, r.pod("db-0"))
+		r.db.isStalled = false
+		r.awaitOnly("db-0-i1")
+	},
+}
+
 func TestOnlyPod(t *testing.T) {
 	for disk, options := range map[string][]string{"local": nil, "network": {hasNetworkPV}} {
 		t.Run(disk+"/drain", func(t *testing.T) {
@@ -93,37 +128,24 @@ func TestOnlyPod(t *testing.T) {
 			})
 		}
 	}
-	t.Run("uncordon while the second pod finds no node", func(t *testing.T) {
+	for name, drain := range troubledDrains {
+		t.Run(name, func(t *testing.T) { drain(beginOnlyPod(t)) })
+	}
+	t.Run("the option alone moves a pod whose drain waits already", func(t *testing.T) {
 		r := beginOnlyPod(t)
-		r.crowd(true)
-		r.drain()
-		r.await("a second pod", func() bool { return r.pod("db-0-i1") != nil })
-		r.cordon(false)
-		r.awaitOnly("db-0")
-	})
-	t.Run("full quota", func(t *testing.T) {
-		r := beginOnlyPod(t)
-		r.API.Hooks.Admit = func(wr apiserver.Write) error {
-			if pod, isPod := wr.After.(*corev1.Pod); isPod && wr.Verb == apiserver.Create && strings.HasSuffix(pod.Name, "-i1") {
-				return apierrors.NewForbidden(corev1.Resource("pods"), pod.Name, errors.New("exceeded quota"))
-			}
-			return r.admitWrite(wr)
-		}
+		r.edit(r.ctx, "take the consent back", func(s *v1alpha1.LiStatefulSetSpec) {
+			s.Disruption = nil
+			s.Retention = nil
+			s.Swap = nil
+			s.Paused = v1alpha1.PausedAll
+		})
 		r.drain()
 		r.runAWhile()
-		require.Len(t, r.API.Objects(statefulPodKind), 2)
-		r.cordon(false)
-		r.awaitOnly("db-0")
-	})
-	t.Run("the first pod stays while the second does not catch up", func(t *testing.T) {
-		r := beginOnlyPod(t)
-		r.db.isStalled = true
-		r.drain()
+		r.edit(r.ctx, "consent to a second pod", func(s *v1alpha1.LiStatefulSetSpec) {
+			s.Disruption = &v1alpha1.Disruption{OnlyPod: v1alpha1.OnlyPodSurge}
+		})
 		r.runAWhile()
-		r.cordon(false)
-		r.runAWhile()
-		require.NotNil(t, r.pod("db-0"))
-		r.db.isStalled = false
+		r.edit(r.ctx, "resume", func(s *v1alpha1.LiStatefulSetSpec) { s.Paused = "" })
 		r.awaitOnly("db-0-i1")
 	})
 	t.Run("a pod that is down just moves", func(t *testing.T) {
@@ -137,31 +159,41 @@ func TestOnlyPod(t *testing.T) {
 	})
 }
 
-// Half of the writes get a fault. ASSENT_MISFORTUNES=all tries each fault after each write.
+// Half of the writes of a plain drain get a fault. ASSENT_MISFORTUNES=all tries each fault after each write, also in the troubled drains.
 func TestOnlyPodCrashAfterEachWrite(t *testing.T) {
-	drain := func(t *testing.T, faultAt int, strike func(*World) error) (writes int) {
-		r := beginOnlyPod(t)
-		r.onWrite = func(apiserver.Write) error {
-			if writes++; writes == faultAt {
-				return strike(r.World)
-			}
-			return nil
-		}
+	triesAll := os.Getenv("ASSENT_MISFORTUNES") == "all"
+	drains := map[string]func(*onlyPodRun){"plain drain": func(r *onlyPodRun) {
 		r.drain()
 		r.await("the old pod to go", func() bool { return r.pod("db-0") == nil })
 		r.awaitOnly(r.db.running[0].pod)
-		require.Len(t, r.claimUIDs(), 1)
-		return writes
+		require.Len(r.t, r.claimUIDs(), 1)
+	}}
+	if triesAll {
+		maps.Copy(drains, troubledDrains)
 	}
-	all := drain(t, 0, nil)
-	t.Logf("undisturbed it takes %d writes", all)
-	for i, m := range misfortunes {
-		for n := 1; n <= all; n++ {
-			if os.Getenv("ASSENT_MISFORTUNES") == "all" || n%(2*len(misfortunes)) == i {
-				t.Run(fmt.Sprintf("%s after write %d", m.name, n), func(t *testing.T) {
-					t.Parallel()
-					drain(t, n, m.strike)
-				})
+	for name, drain := range drains {
+		play := func(t *testing.T, faultAt int, strike func(*World) error) (writes int) {
+			r := beginOnlyPod(t)
+			r.onWrite = func(apiserver.Write) error {
+				writes++
+				if writes == faultAt {
+					return strike(r.World)
+				}
+				return nil
+			}
+			drain(r)
+			return writes
+		}
+		all := play(t, 0, nil)
+		t.Logf("%s: undisturbed it takes %d writes", name, all)
+		for i, m := range misfortunes {
+			for n := 1; n <= all; n++ {
+				if triesAll || n%(2*len(misfortunes)) == i {
+					t.Run(fmt.Sprintf("%s/%s after write %d", name, m.name, n), func(t *testing.T) {
+						t.Parallel()
+						play(t, n, m.strike)
+					})
+				}
 			}
 		}
 	}
