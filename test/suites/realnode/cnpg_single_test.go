@@ -3,7 +3,6 @@
 package realnode
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -54,15 +53,17 @@ func (f *fixture) drainSingleInstances(t *testing.T) {
 	}()
 	w.start(t)
 
-	// n3 is cordoned, so all instances move to n2.
+	// n3 is cordoned, so all instances move to n2. They move in turn, since each start of an instance slows the others' switchovers.
+	// The pair is first, since the cordon alone starts its switchover.
 	w.moveAll(t, "kubectl drain", "n1", func() {
-		require.NoError(t, wait.Within(t.Context(), 2*cnpgPatience, "the drain", func(context.Context) error {
-			out, err := exec.Command("kubectl", "drain", "n1", "--pod-selector=cnpg.io/podRole=instance", "--delete-emptydir-data", "--timeout=8m").CombinedOutput()
-			if err != nil && !strings.Contains(string(out), "did not answer") {
-				return wait.Final(fmt.Errorf("%w: %s", err, out[max(0, len(out)-2000):]))
-			}
-			return err
-		}))
+		w.pair.drainFully(t, "n1")
+		w.pair.checkWrites(t)
+		for _, p := range []*postgres{w.local, w.network} {
+			p.drainFully(t, "n1")
+			w.awaitOne(t, p)
+		}
+		w.twin.drainFully(t, "n1")
+		w.twin.awaitHealthy(t, 1)
 		kubectl(t, "uncordon", "n1", "n3")
 	})
 	w.moveAll(t, "maintain", "n2", func() {
@@ -138,7 +139,8 @@ func (w *singles) moveAll(t *testing.T, name, node string, empty func()) {
 			require.NotEqual(t, node, primary.Spec.NodeName, p.name)
 		}
 	}
-	// All three are switchovers of the same operator, whose length varies.
+	// All three are switchovers of the same operator. The new primary polls the Lease every two seconds (preAcquire in CloudNativePG),
+	// so a slightly later release of that Lease may double a pause.
 	require.Less(t, max(pauses[w.local], pauses[w.network]), 2*pauses[w.pair])
 	require.NotContains(t, kubectl(t, "get", "events", "-n", singleNamespace, "--field-selector=involvedObject.kind=Cluster"), "FailingOver")
 }
