@@ -3,11 +3,14 @@
 package install_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -138,7 +141,14 @@ func wideFaultHoldsTheNode(m members) {
 // awaitsBlocked waits until Karpenter has looked at the node, and has left it alone for that cause.
 func (m members) awaitsBlocked(node, cause string) {
 	m.Helper()
-	m.prints("get events -A --field-selector reason=DisruptionBlocked,involvedObject.name="+node, cause)
+	// Karpenter emits one such event for a node in two minutes, whatever the cause (defaultDedupeTimeout).
+	require.NoError(m, wait.Within(m.Context(), 2*time.Minute+wait.Limit, cause, func(context.Context) error {
+		events := m.kubectl("get events -A --field-selector reason=DisruptionBlocked,involvedObject.name=" + node)
+		if !strings.Contains(events, cause) {
+			return errors.New(events)
+		}
+		return nil
+	}))
 	require.Empty(m, m.kubectl("get node -o jsonpath={.spec.taints[*].key}", node))
 }
 
@@ -182,7 +192,10 @@ func lastCopyKeepsAnEmptyNode(m members) {
 		fmt.Sprintf(localDisk, node) + `}}`)
 	m.applySet("open", 1)
 	m.awaits("pod db-0 v1 ready", "set db 1 Stable")
-	m.kubectl("scale "+m.kind, "db", "--replicas=0")
+	if m.kind == "LiStatefulSet" {
+		m.kubectl("patch lss db --type=merge -p", `{"spec":{"scaleIn":{"maxPercent":100}}}`)
+	}
+	m.prints("scale "+m.kind+" db --replicas=0", "scaled") // admission sees the edit a moment later
 	m.awaits("0 pods")
 
 	m.nodePool(large, "first", "0s")
