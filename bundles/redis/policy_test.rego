@@ -165,7 +165,7 @@ test_without_a_majority_of_the_sentinels_nothing_goes if {
 test_a_pod_whose_sentinel_votes_is_not_scaled_in if {
 	d := on(well, {"operation": {"type": "scale-in", "pod": "redis-2"}})
 	testing.expect(d, "defer", {"quorum.majority"})
-	messages(d) == {"2 of 3 voters would be up, 3 needed"}
+	messages(d) == {"2 of 3 voters would be up, 3 needed; all voters are up, but one that leaves still counts until it is removed, and checks.quorum.spare wants more"}
 	fourth := {"pods": {"redis-3": {}}, "members": {"redis-3": {"voter": false}}}
 	testing.expect(on(well, object.union(fourth, {"operation": {"type": "scale-in", "pod": "redis-3"}})), "approve", set())
 }

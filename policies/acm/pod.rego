@@ -31,12 +31,14 @@ changes_volumes if {
 }
 
 # The pod need not finish catching up. It gets other volumes, or leaves the revision of a rollout that was called off or corrected. Either
-# may be what keeps it behind. Or its condition says that it will not catch up by itself. The check guard still protects its data.
+# may be what keeps it behind. Or it is scaled in, or its condition says that it will not catch up by itself. The check guard still protects its data.
 starts_over if changes_volumes
 
 starts_over if input.operation.rollback == true
 
 starts_over if input.operation.replaces_update == true
+
+starts_over if input.operation.type == "scale-in"
 
 starts_over if is_stuck
 
@@ -50,6 +52,7 @@ restarts_stuck_follower if {
 	is_stuck
 	input.target.is_leader == false
 	input.operation.leaves == false
+	not data.acm.storage.volatile
 }
 
 # The names of all shards that the pod has a copy of. A pod with more than 20 costs a scan of all shards. Rules that do not need the names

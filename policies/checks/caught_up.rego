@@ -2,7 +2,7 @@
 # title: caught_up
 # description: |
 #   Before a pod stops, all other members must have caught up with the leader. A broken member does not wait for the others. A member that is
-#   catching up is left alone for a while, unless the step is a rollback, or corrects the update that it has just had.
+#   catching up is left alone for a while, unless the step is a scale-in or a rollback, or corrects the update that it has just had.
 #   No step waits for a pod with the condition `not_a_member` that has run for two minutes.
 #
 #   Where a zone goes at once, a pod does not wait for the others of its zone that are being restarted, or that share no shard and no vote with it.

@@ -255,3 +255,9 @@ test_members_that_are_stuck_do_not_wait_for_each_other if {
 	"caught_up.lagging" in ask({"members": {"db-1": stuck("itself"), "db-2": behind}}).codes
 	"caught_up.lagging" in ask({"members": {"db-0": stuck("command"), "db-2": behind}, "operation": {"pod": "db-0"}}).codes
 }
+
+test_a_member_that_is_scaled_in_need_not_catch_up if {
+	just_started := {"members": {"db-2": behind}, "pods": {"db-2": {"since": testing.now - 1}}}
+	"caught_up.catching_up" in ask(object.union(just_started, {"operation": {"pod": "db-2"}})).codes
+	testing.expect(ask(object.union(just_started, {"operation": {"type": "scale-in", "pod": "db-2"}})), "approve", set())
+}

@@ -60,10 +60,8 @@ defer contains r if {
 	needed := missed_majority
 	q := input.target.quorum
 	not shrinks_below_majority
-	r := {
-		"code": "quorum.majority",
-		"message": sprintf("%d of %d voters would be up, %d needed%s", [q.up_after, q.voters, needed, way_out]),
-	}
+	message := sprintf("%d of %d voters would be up, %d needed%s", [q.up_after, q.voters, needed, way_out])
+	r := object.union({"code": "quorum.majority", "message": message}, {"ends": "decision" | leaves_without_spare})
 }
 
 # The majority that the step would miss. How many voters must stay up. Undefined when that many do.
@@ -82,6 +80,15 @@ default way_out := ""
 way_out := "; all voters are up, so add one more voter first" if {
 	input.target.quorum.up == input.target.quorum.voters
 	input.operation.leaves == false
+}
+
+way_out := "; all voters are up, but one that leaves still counts until it is removed, and checks.quorum.spare wants more" if leaves_without_spare
+
+leaves_without_spare if {
+	input.target.quorum.up == input.target.quorum.voters
+	input.operation.type == "scale-in"
+	input.operation.leaves == true
+	input.options.quorum.spare > 0
 }
 
 # METADATA

@@ -166,6 +166,12 @@ test_spare_voters_make_scaling_in_wait if testing.expect(
 	"defer", {"quorum.majority"},
 )
 
+test_waiting_gives_a_scale_in_no_spare_voter if {
+	some r in ask(three, object.union(scale_in, {"options": {"quorum": {"spare": 1}}})).reasons
+	r.ends == "decision"
+	contains(r.message, "still counts until it is removed")
+}
+
 test_a_new_voter_may_join_a_whole_cluster if testing.expect(
 	ask(three, {"operation": {"type": "scale-out", "pod": "db-3"}}),
 	"approve", set(),

@@ -85,7 +85,8 @@ var writtenChecks = regexp.MustCompile(`checks: %s\}' '(\{.*\})' \| `)
 func requireWayAhead(t *testing.T, about string, h holdstest.Hold, step Step, ways []Way) {
 	t.Helper()
 	for _, w := range ways {
-		if w.GoesAhead() && strings.Contains(w.Command, "kubectl delete pod "+step.Pod) {
+		returns := step.Operation.Spec.Type == v1alpha1.ScaleIn // the operator restores the pod of a held scale-in
+		if w.GoesAhead() && strings.Contains(w.Command, "kubectl delete pod "+step.Pod) && !returns {
 			return
 		}
 		found := writtenChecks.FindStringSubmatch(strings.Replace(w.Command, inOneHour, "4000000000", 1))

@@ -1,7 +1,6 @@
 package cause
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -34,7 +33,7 @@ func goAhead(s situation) Way {
 	}
 	forOnePod := consentToStep(s)
 	if s.endsWithDelete() {
-		forOnePod = s.retainingPVCs(deletePod(s)).withRisk(s.worstCost())
+		forOnePod = deletePod(s).withRisk(s.worstCost())
 	}
 	if s.needsChoiceOfData() {
 		return s.chooseData(forOnePod)
@@ -54,12 +53,13 @@ func heldByFloor(step *v1alpha1.InstanceStatus) bool {
 	return slices.ContainsFunc(step.Reasons, func(r v1alpha1.Reason) bool { return r.Kind == v1alpha1.KindFloor })
 }
 
-// endsWithDelete reports whether deleting the pod is all that the step does. A LiStatefulSet would restore the pod as it was.
+// endsWithDelete reports whether deleting the pod is all that the step does. A LiStatefulSet would restore the pod as it was,
+// and so would the operator while it holds a scale-in.
 func (s situation) endsWithDelete() bool {
 	switch s.op.Spec.Type {
 	case v1alpha1.Disrupt:
 		return s.isGuarded() || s.op.Spec.Cause == v1alpha1.CauseEviction
-	case v1alpha1.Deployment, v1alpha1.ScaleIn:
+	case v1alpha1.Deployment:
 		return s.isGuarded()
 	default:
 		return false
@@ -84,15 +84,6 @@ func (s situation) deletePods(pods ...string) Way {
 		return w
 	}
 	return confirm.followedBy(w)
-}
-
-// retainingPVCs prefixes the way with a command that retains the PVCs, if the step is a scale-in that would delete them unchecked.
-func (s situation) retainingPVCs(w Way) Way {
-	retention := cmp.Or(s.Set.Spec.Retention, &v1alpha1.Retention{})
-	if s.op.Spec.Type != v1alpha1.ScaleIn || retention.WhenScaled != v1alpha1.RetentionDelete {
-		return w
-	}
-	return s.patchSpec("keep the PVCs, and "+w.Does, `{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}`).followedBy(w)
 }
 
 // waitsForRepair reports whether the held step can only follow the repair of the pod that is down.
