@@ -33,7 +33,12 @@ func consentToStep(s situation) Way {
 	checks := map[string]any{"operations": map[string]any{"consents": []any{consent}}}
 	w := s.setChecks("consent to this one step of "+s.pod+", for an hour", checks, "")
 	w.Command = strings.Replace(w.Command, `"`+untilPlaceholder+`"`, inOneHour, 1)
-	return w.withRisk(s.worstCost())
+	w = w.withRisk(s.worstCost())
+	retention := s.Set.Spec.Retention
+	if s.op.Spec.Type == v1alpha1.ScaleIn && retention != nil && retention.WhenScaled == v1alpha1.RetentionDelete {
+		return w.withFurtherRisk("whenScaled: Delete then deletes the PVCs of " + s.pod)
+	}
+	return w
 }
 
 // chooseData returns the way ahead of a step for which a person has to choose which data stays. otherwise lets the step itself go on.

@@ -268,7 +268,7 @@ func TestRiskyCommand(t *testing.T) {
 		"a rule without a cost":        {rollout("shop.backup").with(labeled), `^kubectl delete pod db-0`, `lose data, since the rule of shop.backup declares no cost`},
 		"a rule with a cost":           {rollout("shop.backup").with(labeled, declared("planned", "pause", "")), `^kubectl delete pod db-0`, `interrupted`},
 		"no ACM":                       {rollout("acm.unavailable").with(labeled), `^kubectl delete pod db-0`, `lose data, since nothing checks`},
-		"a scale-in gets a consent":    {rollout("shop.backup").with(labeled, scaledIn, deletesData, atRemove), `"consents":.*"stage":"remove"`, `lose data`},
+		"a scale-in gets a consent":    {rollout("shop.backup").with(labeled, scaledIn, deletesData, atRemove), `"consents":.*"stage":"remove"`, `lose data.*deletes the PVCs of db-0`},
 		"a cache accepts the loss":     {rollout("redis_replication.not_on_disk").with(labeled, deny), `kind: Policy.*"accept_data_loss":true`, `lose data`},
 		"an unready pod is deleted":    {rollout("", "", "guard.not_on_disk").with(labeled, down("")), `^kubectl delete pod db-2`, `lose data`},
 		"the unready pod goes first":   {rollout("cap.full", "", "guard.not_on_disk").with(labeled, down("")), `^kubectl delete pod db-2`, `lose data`},

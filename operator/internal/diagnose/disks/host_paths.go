@@ -13,6 +13,7 @@ import (
 	"assent.dev/assent/operator/internal/model/storage"
 	"assent.dev/assent/operator/internal/plan/maintenance"
 	"assent.dev/assent/operator/internal/plan/statefulpod"
+	"assent.dev/assent/operator/internal/plan/upgrade"
 )
 
 // hostPathsOn returns the folders on the node that pods write through hostPath volumes of their own spec, each with its owner.
@@ -75,8 +76,7 @@ func (c *Cluster) keepsStateOn(pod *corev1.Pod, node *corev1.Node) bool {
 	if pod.Labels[v1alpha1.LabelSet] != "" || pod.Labels[appsv1.StatefulSetPodNameLabel] != "" {
 		return true
 	}
-	runsOnce := pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
-	if runsOnce || podstate.Terminal(pod) || len(storage.DataHostPaths(pod)) == 0 {
+	if upgrade.RunsToCompletion(pod) || podstate.Terminal(pod) || len(storage.DataHostPaths(pod)) == 0 {
 		return false
 	}
 	controller := metav1.GetControllerOfNoCopy(pod)
